@@ -8,6 +8,7 @@ import Networking
 package import Replicas
 package import Serving
 import Synchronization
+import Telemetry
 
 /// Asks the share coordinators what their groups have yet to finish, and lets the retention of this broker's replicas wait
 /// for that. Followers wait too, because they may become leaders.
@@ -37,7 +38,7 @@ package final class QueueRetention: NodeComponent {
     }
 
     package func committed(_ publication: MetadataPublication, controller: NodeID) {
-        self.replication.replicas.awaitQueues(Self.hasQueues(publication.image))
+        self.replication.replicas.awaitQueues(self.hasQueues(publication.image))
     }
 
     package func brokerServes() { self.loop.execute { self.ask() } }
@@ -47,15 +48,16 @@ package final class QueueRetention: NodeComponent {
         completion()
     }
 
-    /// A coordinator of Kafka does not report its groups.
-    private static func hasQueues(_ image: MetadataImage) -> Bool {
-        image.topicIDs[InternalTopic.shares] != nil && image.isUpgraded
+    /// It does not depend on the releases of the nodes: the return of an older one must not end a hold. A coordinator of
+    /// Kafka counts as one that does not answer.
+    private func hasQueues(_ image: MetadataImage) -> Bool {
+        image.topicIDs[InternalTopic.shares] != nil && self.hold > Interval.zero
     }
 
     private func ask() {
         guard !self.isStopped.load(ordering: .relaxed) else { return }
         let image = self.metadata.current.image
-        let states = Self.hasQueues(image) ? image.topic(named: InternalTopic.shares)?.partitions ?? [] : []
+        let states = self.hasQueues(image) ? image.topic(named: InternalTopic.shares)?.partitions ?? [] : []
         // A group that the answers lack begins after these offsets, unless it asks for older records.
         let ends = self.replication.replicas.all.filter { !$0.isInternal }.map { (replica: $0, end: $0.highWatermark) }
         let leaders = Set(states.filter(\.hasLeader).map(\.leader)).sorted()
@@ -80,15 +82,21 @@ package final class QueueRetention: NodeComponent {
     }
 
     private func note(_ unfinished: [TopicIDPartition: Offset]?, _ ends: [(replica: Partition, end: Offset)]) {
-        let image = self.metadata.current.image
-        let hasQueues = Self.hasQueues(image)
+        let hasQueues = self.hasQueues(self.metadata.current.image)
         for (replica, end) in ends {
-            let keepsAll = hasQueues && image.keepsDeadLetters(inTopic: replica.topicPartition.topic)
-            if keepsAll || !hasQueues || self.hold == .zero {
-                replica.holdAllForQueues(keepsAll)
+            let needed: Offset? = unfinished.map { $0[replica.id] ?? Offset(Int64.max) }
+            if let deleted = replica.reviewQueueHold(unfinished: needed) {
+                self.replication.log.warn(
+                    "retention has deleted dead letters or unfinished jobs; check the free disk space and apus.share.hold.ms",
+                    [
+                        "partition": LogValue(replica.topicPartition), "from": LogValue(deleted.lowerBound.rawValue),
+                        "to": LogValue(deleted.upperBound.rawValue),
+                    ])
+            }
+            if hasQueues {
+                replica.holdForQueues(from: needed.map { min($0, end) }, extra: self.hold, now: self.loop.now)
             } else {
-                let first: Offset? = unfinished.map { min($0[replica.id] ?? end, end) }
-                replica.holdForQueues(from: first, extra: self.hold, now: self.loop.now)
+                replica.holdAllForQueues(false)
             }
         }
     }

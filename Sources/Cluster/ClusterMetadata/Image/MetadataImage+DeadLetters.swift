@@ -14,16 +14,14 @@ package enum DeadLetterConfigKey {
         guard let name = configs[Self.topic]?.trimmed, !name.isEmpty else { return nil }
         return name
     }
+
+    /// Whether a topic with these configs takes dead letters.
+    package static func takesLetters(_ configs: [String: String]) -> Bool {
+        configs[Self.isEnabled]?.trimmed.lowercased() == "true"
+    }
 }
 
 extension MetadataImage {
-    /// Whether the topic takes dead letters and has no retention of its own. The brokers' retention then spares it.
-    package func keepsDeadLetters(inTopic topic: String) -> Bool {
-        let configs = self.configuration(of: .topic(topic))
-        return configs[DeadLetterConfigKey.isEnabled]?.lowercased() == "true" && configs["retention.ms"] == nil
-            && configs["retention.bytes"] == nil
-    }
-
     /// Nil if the group has none. The controller allows none at level 1 of `share.version`.
     package func deadLetterTopic(ofGroup group: String) -> String? {
         DeadLetterConfigKey.topicName(in: self.configuration(of: ConfigResource(kind: .group, name: group)))

@@ -4,6 +4,8 @@ package enum ReleaseFeature {
     /// Raise it in a release whose stored formats or rules must wait for the end of a rolling upgrade.
     package static let level: Int16 = 5
     package static let range = FeatureRange(min: 0, max: Self.level)
+    /// From this level on, share groups keep failed jobs, and groups begin at the start of added partitions.
+    package static let unfinishedRecordsLevel: Int16 = 5
 
     /// Whether a node with these features runs this release or a later one.
     package static func isCurrent(_ features: [String: FeatureRange]) -> Bool {
@@ -14,8 +16,11 @@ package enum ReleaseFeature {
 extension MetadataImage {
     /// Whether every registered broker and controller runs this release or a later one. It is false again while a node of
     /// an earlier release or of Kafka is registered.
-    package var isUpgraded: Bool {
-        self.brokers.values.allSatisfy { ReleaseFeature.isCurrent($0.features) }
-            && self.controllers.values.allSatisfy { ReleaseFeature.isCurrent($0.features) }
+    package var isUpgraded: Bool { self.hasRelease(ReleaseFeature.level) }
+
+    /// The same for a fixed level, so it stays true during later upgrades. A rule that prevents a loss must use this.
+    package func hasRelease(_ level: Int16) -> Bool {
+        self.brokers.values.allSatisfy { $0.features[ReleaseFeature.name]?.contains(level) == true }
+            && self.controllers.values.allSatisfy { $0.features[ReleaseFeature.name]?.contains(level) == true }
     }
 }

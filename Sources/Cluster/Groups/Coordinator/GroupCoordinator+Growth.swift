@@ -68,7 +68,8 @@ extension GroupCoordinator {
                 // A later record would win against the offset of an open transaction.
                 if let own, entry.offsets.hasPending(own) { continue }
                 var value = OffsetCommitValue()
-                (value.commitTimestamp, value.topicId) = (turn.context.time, topic.id)
+                value.commitTimestamp = turn.context.time
+                value.topicId = topic.id
                 turn.records.append(.offset(Self.key(id.text, topic.name, partition.partition), value, nil))
             }
         }

@@ -162,7 +162,7 @@ final class DeadLetterWriter: Sendable {
             throw DeadLetterError(problem + ", or check that the workers may create it")
         }
         let overrides = image.configuration(of: ConfigResource.topic(name))
-        guard overrides[DeadLetterConfigKey.isEnabled]?.trimmed.lowercased() == "true" else {
+        guard DeadLetterConfigKey.takesLetters(overrides) else {
             throw DeadLetterError("the topic takes no dead letters; set \(DeadLetterConfigKey.isEnabled)=true on it")
         }
         let index = PartitionIndex(origin.partition.rawValue % Int32(clamping: topic.partitions.count))

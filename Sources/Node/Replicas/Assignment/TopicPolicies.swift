@@ -99,7 +99,13 @@ final class TopicPolicies: Sendable {
             throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker),
             producerLimits: limits, writers: writers, isTurning: image.mirrorTopic(named: topic)?.isTurning == true,
             tableHoldMax: table.isOn && hold > Interval.zero ? hold : nil, retentionMilliseconds: values.retentionMs,
-            undeletedEpoch: inputs.undeletedEpoch)
+            undeletedEpoch: inputs.undeletedEpoch, keepsDeadLetters: self.keepsDeadLetters(overrides))
+    }
+
+    private func keepsDeadLetters(_ overrides: [String: String]) -> Bool {
+        let hasRetention = overrides["retention.ms"] != nil || overrides["retention.bytes"] != nil
+        return DeadLetterConfigKey.takesLetters(overrides) && !hasRetention
+            && self.configuration.settings.interval("apus.share.hold.ms") > Interval.zero
     }
 
     private func verifiesTransactions(_ image: MetadataImage) -> Bool {

@@ -31,11 +31,8 @@ extension Partition.State {
         return EpochEndOffset(leaderEpoch: self.log.epochs.epoch(of: end - 1) ?? .unknown, endOffset: end)
     }
 
-    /// Retention leaves the records from here on to the topic's table and to share groups. A mirror follows its source,
-    /// which has waited for the groups.
-    var heldOffset: Offset {
-        self.policy.writers == .clients ? min(self.tableOffset, self.queuedOffset) : self.tableOffset
-    }
+    /// Retention leaves the records from here on to the topic's table and to share groups.
+    var heldOffset: Offset { min(self.tableOffset, self.queueOffset) }
 
     /// Retention and compaction leave the records from here on to the topic's table.
     fileprivate var tableOffset: Offset {

@@ -77,9 +77,7 @@ package final class Partition: Sendable {
         var cache: CachedLog
         var agreement: StoreAgreement
         var tableHold = TableHold()
-        /// The same wait for share groups, and the offset from which it keeps the records.
-        var queueHold = TableHold()
-        var queuedOffset = Offset(Int64.max)
+        var queueHold = QueueHold()
         /// Nil unless this broker has led the replica as a cloud partition.
         var writeAhead: WriteAheadTerm?
         /// The log start offset of a mirror's source, until the leader of that epoch has advanced its own to it.

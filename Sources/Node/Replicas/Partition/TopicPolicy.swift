@@ -18,6 +18,8 @@ package final class TopicPolicy: Sendable {
     let isTurning: Bool
     /// How long a record waits for the topic's table; nil if it does not.
     let tableHoldMax: Interval?
+    /// Whether the topic takes dead letters and has no retention of its own. The brokers' retention then spares it.
+    let keepsDeadLetters: Bool
     /// `retention.ms`, which `log` lacks for a mirror.
     let retentionMilliseconds: Int64
     /// See `MetadataImage.undeletedEpoch`.
@@ -33,11 +35,13 @@ package final class TopicPolicy: Sendable {
         verifiesTransactions: Bool = true, throttledAsLeader: ThrottledPartitions = ThrottledPartitions(),
         throttledAsFollower: ThrottledPartitions = ThrottledPartitions(),
         producerLimits: ProducerLimits = ProducerLimits(), writers: TopicWriters = .clients, isTurning: Bool = false,
-        tableHoldMax: Interval? = nil, retentionMilliseconds: Int64 = -1, undeletedEpoch: LeaderEpoch? = nil
+        tableHoldMax: Interval? = nil, retentionMilliseconds: Int64 = -1, undeletedEpoch: LeaderEpoch? = nil,
+        keepsDeadLetters: Bool = false
     ) {
         self.writers = writers
         self.isTurning = isTurning
         self.tableHoldMax = tableHoldMax
+        self.keepsDeadLetters = keepsDeadLetters
         self.retentionMilliseconds = retentionMilliseconds
         self.undeletedEpoch = undeletedEpoch
         self.log = log

@@ -40,30 +40,6 @@ struct SlowDiskFetchTests {
         try self.write(to: name)
     }
 
-    /// Broker 2 stays fenced, and so outside of the ISR.
-    private func registerFollower() throws {
-        var request = BrokerRegistrationRequest()
-        request.brokerId = 2
-        request.clusterId = "test-cluster"
-        request.incarnationId = .init(high: 2, low: 2)
-        request.logDirs = [.init(high: 3, low: 3)]
-        request.listeners = [BrokerRegistrationRequest.Listener()]
-        request.listeners[0].name = "PLAINTEXT"
-        request.listeners[0].host = "127.0.0.1"
-        request.listeners[0].port = 9094
-        let leader = try #require(self.node.node?.metadata.image.brokers[1])
-        request.features = leader.features.sorted { $0.key < $1.key }.map { name, range in
-            var feature = BrokerRegistrationRequest.Feature()
-            feature.name = name
-            feature.minSupportedVersion = range.min
-            feature.maxSupportedVersion = range.max
-            return feature
-        }
-        let controller = try ControllerClient(self.node, on: "127.0.0.1")
-        defer { controller.close() }
-        try #require(try controller.ask(request).errorCode == .noError)
-    }
-
     private func fetch(_ offsets: KeyValuePairs<String, Offset>, _ change: (inout FetchRequest) -> Void = { _ in }) {
         var request = FetchRequest()
         request.minBytes = 1
@@ -128,7 +104,7 @@ struct SlowDiskFetchTests {
 
     @Test("still refuses a follower what its first read has refused")
     func refusedFollower() throws {
-        try self.registerFollower()
+        try self.node.registerFollower()
         try self.create("slow", replicas: [1, 2])
         try self.create("foreign")
         self.node.machine.holdsNextJob = true

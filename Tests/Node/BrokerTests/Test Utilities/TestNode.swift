@@ -16,6 +16,8 @@ final class TestNode: @unchecked Sendable {
     let machine: TestMachine
     let streams = TestStreams()
     let disk: SimulatedFileSystem
+    /// Replaces standard error from the next start on.
+    var logs: LogSink?
     private(set) var node: Node?
     private(set) var hasHalted = false
     private var wasClean: Bool?
@@ -58,7 +60,7 @@ final class TestNode: @unchecked Sendable {
             seed: self.machine.nextSeed(), halt: { self.hasHalted = true })
         self.wasClean = nil
         let node = try Node(
-            configuration: self.configuration, logs: LogSink(levels: LogLevels(.warn)), platform: platform
+            configuration: self.configuration, logs: self.logs ?? LogSink(levels: LogLevels(.warn)), platform: platform
         ) { clean in
             self.wasClean = clean
         }
