@@ -213,6 +213,28 @@ def test_a_reader_that_takes_everything_leaves_nothing(cluster, options):
     assert [take(cluster, topic, options, count) for count in (1000, 1)] == [list(range(1000)), [1000]]
 
 
+@pytest.mark.parametrize("options", MEMBERS)
+def test_a_parent_may_read_one_job_after_the_command_has_ended(cluster, options):
+    topic, options = member(cluster, options, 3)
+    with piped(cluster, topic, f"{options} -n 1") as process:
+        wait_until(lambda: unread(process), 20, "the job is in the pipe")
+        process.stdout.close()
+        assert process.wait(10 * PATIENCE) == 141
+    with piped(cluster, topic, f"{options} -n 1") as process:
+        assert (process.wait(20 * PATIENCE), process.stdout.read()) == (0, b"0\n")
+    assert take(cluster, topic, options, 1) == [1]
+
+
+@pytest.mark.parametrize("options", MEMBERS)
+def test_the_timeout_ends_a_wait_for_a_parent_that_does_not_read(cluster, options):
+    topic, options = member(cluster, options, 3)
+    with piped(cluster, topic, f"{options} -n 3 --timeout-ms 5000", stderr=subprocess.PIPE) as process:
+        assert process.wait(30 * PATIENCE) == 1
+        said = process.stderr.read()
+    assert said.count(b"waiting for the reader") == 1 and b"has taken nothing within --timeout-ms" in said
+    assert take(cluster, topic, options, 3) == [0, 1, 2]
+
+
 JOBS = [f"{index:04}" + "x" * 995 for index in range(400)]
 SHORT_LOCKS = {"share.record.lock.duration.ms": "4000"}
 
@@ -229,7 +251,7 @@ def stalled(cluster, topic, options):
 
 def test_a_pipe_that_stalls_beyond_the_locks_gets_each_job_once(cluster):
     group = new_group(cluster, **SHORT_LOCKS)
-    with stalled(cluster, new_topic(cluster, 1), f"--share-group {group} --timeout-ms 5000") as process:
+    with stalled(cluster, new_topic(cluster, 1), f"--share-group {group} -n 400") as process:
         time.sleep(6)  # The stall is the input.
         assert (process.stdout.read().decode().split(), process.wait()) == (JOBS[1:], 0)
     assert offsets(cluster, group) == [(400, 0)]

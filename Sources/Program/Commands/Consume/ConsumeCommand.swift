@@ -25,7 +25,7 @@ enum ConsumeCommand {
             The group's configs share.auto.offset.reset and share.isolation.level say which records it reads.
 
             In either kind of group, a record in a pipe counts as printed only when the reader has taken it, and the command \
-            waits for that.
+            waits for that, at most for --timeout-ms. With --max-messages 1, it is enough that the pipe stays open for 2 seconds.
             """,
         options: [
             OptionDeclaration("--topic", short: "-t", value: "NAME", "The topic to read."),

@@ -15,6 +15,8 @@ struct PendingOutput {
     var error: CInt?
     /// Whether lines count as written only when the reader has taken their step.
     private(set) var awaitsReader = false
+    /// Whether a step also counts as written while it is in a pipe whose reader has not gone.
+    var trustsReader = false
     private let terminal: Terminal
     /// Where each record's line ends in `bytes`.
     private var lines: [(end: Int, offset: Offset)] = []
@@ -23,6 +25,8 @@ struct PendingOutput {
     private var position = 0
     /// The step in progress: where its last line begins and ends, and the end of the bytes that the pipe has got.
     private var step: (lastLine: Int, end: Int, sent: Int)?
+    /// What the pipe held at the last `stall`, and since when. Nil after a write.
+    private var unread: (count: Int, since: Instant)?
 
     /// How long `cut` waits. It leaves time to acknowledge within the 5 s in which a member leaves.
     private static let cutMax = Interval.seconds(2)
@@ -37,6 +41,18 @@ struct PendingOutput {
 
     /// The first record that is not written whole.
     var firstUnwritten: Offset? { self.lines.dropFirst(self.lineCount(before: self.position)).first?.offset }
+
+    /// Whether the pipe has got all lines.
+    var isInPipe: Bool { self.step?.sent == self.bytes.count }
+
+    /// For how long lines have waited while the reader has taken nothing. It measures from call to call.
+    mutating func stall(now: Instant) -> Interval {
+        guard self.awaitsReader, !self.isEmpty else { return Interval.zero }
+        let count = self.terminal.unreadCount
+        if let unread = self.unread, unread.count == count { return now - unread.since }
+        self.unread = (count, now)
+        return Interval.zero
+    }
 
     /// Has no effect on a file or a terminal.
     mutating func awaitReader() { self.awaitsReader = self.terminal.hasReader }
@@ -61,6 +77,7 @@ struct PendingOutput {
             let isAll = end - step.sent == self.bytes.count
             self.error = self.terminal.tryWriting(isAll ? self.bytes : Array(self.bytes[step.sent..<end]))
             guard self.error == nil else { break }
+            self.unread = nil
             if self.awaitsReader { self.step = (step.lastLine, step.end, end) } else { self.position = end }
         }
         if self.position == 0, !self.isEmpty { return }
@@ -92,11 +109,14 @@ struct PendingOutput {
         _ = self.terminal.isDrained(withinMilliseconds: self.error == nil ? left : 0)
         // A reader may take its last line just before it goes, so the pipe is examined after the error.
         let error: CInt? = self.error ?? self.terminal.outputError
-        guard self.terminal.isDrained(withinMilliseconds: 0) else {
+        guard self.terminal.isDrained(withinMilliseconds: 0) || (self.trustsReader && error == nil) else {
             self.error = error
             return false
         }
-        if step.sent == step.end { (self.position, self.step) = (step.end, nil) }
+        if step.sent == step.end {
+            self.position = step.end
+            self.step = nil
+        }
         // A reader that never makes the member wait must not keep it from its heartbeats.
         return left > 0
     }

@@ -40,6 +40,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     /// Whether the group may not know of a printed record.
     private var mayRepeat = false
     private var hasTimedOut = false
+    private var hasReportedStall = false
     private var reportedObstacle: String?
     private var reportedErrors: Set<ClientError> = []
 
@@ -52,6 +53,8 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     /// How long an iteration of a member's loop waits for the output.
     private static let turnMax = Interval.milliseconds(50)
     private static let lastPrintMax = Interval.seconds(1)
+    /// A reader that fails at its start has closed the pipe within this time.
+    private static let stallMax = Interval.seconds(2)
 
     private enum Reader: Sendable {
         case partitions(Consumer)
@@ -193,7 +196,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     private func write(until deadline: Instant?) -> Offset? {
         let countBefore = self.printedCount
         self.output.write(until: deadline)
-        // A wait for the output does not count towards the timeout.
+        // `watchReader` limits a wait for the output.
         self.lastArrival = self.loop.clock.monotonic
         let next = self.progress(self.output.firstUnwritten, countBefore: countBefore)
         if let code = self.output.error {
@@ -268,7 +271,26 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             self.reportedObstacle = member.obstacle
             if let obstacle = member.obstacle { self.terminal.complain("the share group waits: \(obstacle)") }
         }
+        self.watchReader()
         _ = self.loop.schedule(after: Self.outputCheckPause) { [weak self] in self?.watchOutput() }
+    }
+
+    /// A parent that reads only after the command has ended would wait for ever.
+    private func watchReader() {
+        let stall = self.output.stall(now: self.loop.now)
+        let isOverdue = self.quiet.map { stall >= $0 } ?? false
+        guard isOverdue || stall >= Self.stallMax else { return }
+        if self.limit == 1, self.output.isInPipe {
+            // Unlike one of several, the only record cannot be more than the reader wants.
+            self.output.trustsReader = true
+        } else if isOverdue {
+            self.end(.failure(ClientError(.timedOut, "the reader of the output has taken nothing within --timeout-ms")))
+        } else if !self.hasReportedStall, !self.terminal.blocksErrors {
+            self.hasReportedStall = true
+            self.terminal.complain(
+                "waiting for the reader of the output to take a record; if it reads only after this command has ended, "
+                    + "write to a file instead")
+        }
     }
 
     /// Names each error that the reader retries, once.

@@ -39,15 +39,24 @@ extension Terminal {
 
     private var isPipe: Bool { self.descriptor.map { fcntl($0, Self.getPipeSize) > 0 } ?? false }
 
-    /// Whether the reader of a pipe or a Unix socket has not taken all results. Node.js and ksh use these sockets as pipes.
-    private var hasUnreadResults: Bool {
-        guard let descriptor = self.descriptor else { return false }
-        var count: CInt = 0
-        if self.isPipe { return ioctl(descriptor, UInt(FIONREAD), &count) == 0 && count > 0 }
-        guard !self.showsResults, ioctl(descriptor, UInt(TIOCOUTQ), &count) == 0 else { return false }
-        // A socket that is closed with unread bytes discards them, and gives its peer an error.
-        return count > 0 || self.hasEvent(POLLERR)
+    /// Whether a line on standard error would wait behind the results, because both go to a pipe that is full.
+    package var blocksErrors: Bool {
+        var output = stat()
+        var errors = stat()
+        guard let descriptor = self.descriptor, fstat(descriptor, &output) == 0, fstat(STDERR_FILENO, &errors) == 0
+        else { return false }
+        return output.st_dev == errors.st_dev && output.st_ino == errors.st_ino && self.room(withinMilliseconds: 0) == 0
     }
+
+    /// The bytes that the reader of a pipe or a Unix socket has not taken. Node.js and ksh use these sockets as pipes.
+    package var unreadCount: Int {
+        guard let descriptor = self.descriptor, !self.showsResults else { return 0 }
+        var count: CInt = 0
+        return ioctl(descriptor, self.isPipe ? UInt(FIONREAD) : UInt(TIOCOUTQ), &count) == 0 ? Int(count) : 0
+    }
+
+    /// A socket that is closed with unread bytes discards them, and gives its peer an error.
+    private var hasUnreadResults: Bool { self.unreadCount > 0 || (!self.isPipe && self.hasEvent(POLLERR)) }
 
     /// Whether the reader takes all results within about this time. No event announces an empty pipe, so this polls.
     package func isDrained(withinMilliseconds wait: Int64) -> Bool {
