@@ -52,10 +52,12 @@ def test_java_consumers_accept_release_reject_and_renew(own_cluster):
     topic, group = new_topic(own_cluster, 1), new_group(own_cluster, **{"apus.share.retry.backoff.ms": "10"})
     write(own_cluster, topic, ["accept", "release", "reject", "renew", "accept"])
     with java_workers(own_cluster, group, topic, "batch_optimized", "record_limit") as lines:
-        listing = Shell(own_cluster.program, "-b", f"127.0.0.1:{own_cluster.port + 200}")
+        listing = Shell(own_cluster.program, "-b", own_cluster.plain)
         wait_until(lambda: offsets(own_cluster, group) == [(1, 1)] and f"{topic}:0:1" in listing.run(f"groups dead-letters -g {group}").stdout,
                    60, "one record is kept, and the others are finished", 0.1)
-    assert "use the inter-broker listener" in Shell(own_cluster.program, "-b", own_cluster.plain).error(f"groups dead-letters -g {group}")
+    assert listing.run(f"groups redrive -g {group} --all").stdout == "Sent back 1 letter.\n"
+    assert listing.run(f"consume -t {topic} --share-group {group} -n 1 --timeout-ms 20000").stdout == "release\n"
+    assert offsets(own_cluster, group) == [(5, 0)]
     deliveries = sorted((int(line[2]), int(line[3])) for line in lines if line[0] == "got")
     assert deliveries == [(0, 1), (1, 1), (1, 2), (1, 3), (1, 4), (1, 5), (2, 1), (3, 1), (3, 1), (4, 1)]
     assert not [line for line in lines if line[0] == "failed"]

@@ -46,7 +46,7 @@ final class NodeListeners: NodeComponent {
             let takesCalls =
                 isForNodes || node.configuration.inspection.isEnabled || hasRegistry
                 || node.configuration.mirrorDirectory != nil
-            let apis = node.components.apis(at: .broker).filter { takesCalls || $0.key != .nodeCall }
+            let apis = node.components.apis(at: .broker).map { takesCalls ? $0 : $0.withoutCallsButKeptJobs }
             // The dispatcher opens envelopes.
             let table = Self.table(apis + (isForNodes ? [ServedAPI(.envelope, 0...0) { _ in }] : []))
             let metrics = RequestMetrics(registry: node.metrics, listener: name, keys: table.apis.map(\.key))

@@ -40,7 +40,7 @@ package struct ServedAPITable: Sendable {
     package let apis: [ServedAPI]
     /// The position in `apis` by API key; -1 if the API is not supported.
     private let positions: [Int8]
-    /// The private API between nodes, which is not among `apis`; nil on all listeners but the inter-broker one.
+    /// The private API, which is not among `apis`.
     let nodeCall: ServedAPI?
 
     package init(_ apis: [ServedAPI]) {

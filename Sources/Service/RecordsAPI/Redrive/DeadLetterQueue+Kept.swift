@@ -81,15 +81,7 @@ extension DeadLetterQueue {
         request.method = "POST"
         request.path = FailedJobs.commandPath
         request.body = ByteSlice(Array(body.text.utf8))
-        let response: CommandResponse
-        do throws(ClientError) {
-            response = try await self.client.admin.cluster.request(request, timeout: self.client.admin.timeout)
-        } catch {
-            guard error.code == .unsupported else { throw error }
-            throw APIError.unavailable(
-                "this listener does not serve kept jobs; use the inter-broker listener, or set apus.inspection.enable=true"
-            )
-        }
+        let response = try await self.client.admin.cluster.request(request, timeout: self.client.admin.timeout)
         let json = JSONValue(response.body.array)
         guard response.status == 200, let rows = json?["jobs"]?.array else {
             let message = json?["message"]?.string ?? "the broker keeps no failed jobs; upgrade it"
