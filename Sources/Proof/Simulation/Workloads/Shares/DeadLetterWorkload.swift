@@ -56,7 +56,7 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
                 name: $0, partitionCount: isScripted ? 1 : Int32.random(in: 1...3, using: &random),
                 replicationFactor: replication, settings: settings, discipline: .idempotent)
         }
-        let backoff: Int64 = isScripted ? 100 : 100 * Int64.random(in: 0...2, using: &random)
+        let backoff: Int64 = isScripted ? 100 : [0, 100, 200, 1000][Int.random(in: 0..<4, using: &random)]
         let limit: Int16 = isScripted ? 3 : Int16.random(in: 2...5, using: &random)
         let ledger = JobLedger(
             context, deliveryCountMax: limit, backoff: .milliseconds(backoff),

@@ -36,7 +36,7 @@ struct ShareLedger {
     static let lockDuration = Interval.seconds(1)
     /// A lock lasts this long also on a clock that runs at another speed.
     static let lockDurationMin = Interval(nanoseconds: Self.lockDuration.nanoseconds / 2)
-    /// The pauses of a released record grow up to this length.
+    /// The pauses of a released record grow up to this length, unless the group has the defaults. Those are checked up to it.
     static let pauseMax = Interval.milliseconds(500)
 
     private let name: String

@@ -131,7 +131,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     private func chooseKind(for lock: ShareLedger.Lock) -> ShareAcknowledgement.Kind? {
         // These jobs fail at each delivery.
         if self.group.jobs != nil, !self.isWinding, lock.offset.rawValue % 7 == 3 { return .release }
-        if self.isWinding || lock.deliveryCount == self.group.deliveryCountMax { return .accept }
+        if self.isWinding || lock.deliveryCount >= self.group.deliveryCountMax { return .accept }
         return switch Int.random(in: 0..<40, using: &self.random) {
         case 0 where !self.group.failsOnlyOfPoison: nil
         case 1...4: .release

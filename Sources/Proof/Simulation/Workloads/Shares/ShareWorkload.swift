@@ -49,14 +49,18 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
     package func begin() {
         var changes = [
             SettingChange(.set, Self.resetKey, "earliest"),
-            SettingChange(.set, "apus.share.retry.backoff.max.ms", "\(ShareLedger.pauseMax.milliseconds)"),
             SettingChange(.set, "share.delivery.count.limit", "\(self.group.deliveryCountMax)"),
         ]
         if let jobs = self.group.jobs {
             changes += [
                 SettingChange(.set, DeadLetterConfigKey.topic, JobLedger.letterTopic),
                 SettingChange(.set, DeadLetterConfigKey.copiesRecord, "\(jobs.copiesRecords)"),
-                SettingChange(.set, "apus.share.retry.backoff.ms", "\(jobs.backoff.milliseconds)"),
+            ]
+        }
+        if self.group.backoff != SharePolicy().backoff {
+            changes += [
+                SettingChange(.set, "apus.share.retry.backoff.ms", "\(self.group.backoff.milliseconds)"),
+                SettingChange(.set, "apus.share.retry.backoff.max.ms", "\(ShareLedger.pauseMax.milliseconds)"),
             ]
         }
         if !self.group.readsCommitted {
@@ -64,6 +68,7 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
         }
         self.configure(changes)
         self.beginWhenConfigured()
+        self.settleKeptJobs()
     }
 
     private func configure(_ changes: [SettingChange]) {
@@ -122,23 +127,24 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
             self.configure([SettingChange(.set, "share.record.lock.duration.ms", "15000")])
             for worker in self.workers { worker.hurry() }
         }
-        self.discardKeptJobs()
     }
 
-    /// A kept job is a finding until an operator decides about it. Workers can still fail jobs, so this goes on.
-    private func discardKeptJobs() {
-        self.context.world.schedule(after: .seconds(1), .client, label: "kept jobs are discarded") { [weak self] in
+    /// A kept job is a finding until an operator decides about it. The operator discards only after the faults.
+    private func settleKeptJobs() {
+        self.context.world.schedule(after: .seconds(1), .client, label: "kept jobs are settled") { [weak self] in
             guard let self else { return }
+            self.settleKeptJobs()
+            guard self.isWinding || self.group.sendsJobsBack else { return }
             for partition in self.group.topics.flatMap(\.partitions) where self.group.poison.hasGivenUp(in: partition) {
-                self.admin.run { self.discard(in: partition) }
+                self.admin.run { self.settle(in: partition) }
             }
-            self.discardKeptJobs()
         }
     }
 
-    private func discard(in partition: TopicPartition) {
+    private func settle(in partition: TopicPartition) {
+        let action = self.group.sendsJobsBack ? "send" : "discard"
         let body = JSONValue.object([
-            "action": .string("discard"), "group": .string(self.group.id), "topic": .string(partition.topic),
+            "action": .string(action), "group": .string(self.group.id), "topic": .string(partition.topic),
             "partition": .integer(Int64(partition.partition.rawValue)), "from": .integer(0), "to": .integer(Int64.max),
         ])
         var request = CommandRequest()

@@ -15,6 +15,10 @@ final class SharingGroup {
     /// Whether nothing but poison ends a worker or lets a lock run out.
     let failsOnlyOfPoison: Bool
     let deliveryCountMax: Int16
+    /// The pause after the first release; zero for none.
+    let backoff: Interval
+    /// Whether the operator sends kept jobs back, so that a worker must finish each job. Otherwise it discards them.
+    let sendsJobsBack: Bool
     let poison: PoisonJobs
     /// Nil if the group has no dead letters.
     let jobs: JobLedger?
@@ -42,6 +46,13 @@ final class SharingGroup {
         self.hasPoison = forcesPoison || Bool.random(using: &random) && !context.cluster.shape.hasCeilings
         let limit: Int16 = self.hasPoison ? Int16.random(in: 2...5, using: &random) : 25
         self.deliveryCountMax = jobs?.deliveryCountMax ?? limit
+        var choices = context.random("share retries")
+        // The default pauses would outlast the run before the 25th delivery.
+        let backoffs: [Int64] = self.hasPoison ? [0, 100, 1000, 1000] : [0, 100]
+        let backoff = Interval.milliseconds(backoffs[Int.random(in: backoffs.indices, using: &choices)])
+        self.backoff = jobs?.backoff ?? backoff
+        let sendsJobsBack = Bool.random(using: &choices)
+        self.sendsJobsBack = self.hasPoison ? sendsJobsBack && !forcesPoison && jobs == nil : false
         self.poison = PoisonJobs(countMax: self.hasPoison ? 4 : 0, random: random)
         context.cluster.logReaders.append { [weak self] line in
             if let self { self.poison.read(line, now: self.context.world.now, isDisturbed: { self.isDisturbed }) }
@@ -106,7 +117,7 @@ final class SharingGroup {
         _ record: ShareLedger.Record, of partition: TopicPartition,
         _ change: (inout ShareLedger) throws(Violation) -> Void
     ) {
-        let backoff = self.jobs?.backoff ?? Interval.zero
+        let backoff = self.backoff
         do throws(Violation) {
             try change(&self.ledgers[partition, default: ShareLedger("\(partition)", backoff: backoff)])
         } catch {
@@ -214,7 +225,7 @@ final class SharingGroup {
 
     private func isFinished(_ record: ShareLedger.Record, of partition: TopicPartition) -> Bool {
         if self.ledgers[partition]?.isHandled(record) == true || self.isLost(record, of: partition) { return true }
-        guard self.poison.isGivenUp(record.offset, of: partition) else { return false }
+        guard !self.sendsJobsBack, self.poison.isGivenUp(record.offset, of: partition) else { return false }
         // Deliveries whose response was lost also count towards the limit, and can use up the low one of poison.
         let seen = self.ledgers[partition]?.deliveryCount(of: record) ?? 0
         return self.hasPoison || seen > self.deliveryCountMax / 2
