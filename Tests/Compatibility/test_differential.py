@@ -8,6 +8,7 @@ import ast
 import os
 import pathlib
 import re
+import types
 
 import pytest
 from cluster import KAFKA, ROOT
@@ -112,6 +113,24 @@ def test_saved_steps(sides):
     steps = [Step(*ast.literal_eval(line)) for line in lines]
     _, found = play(sides, steps, quiet=PATIENT_QUIET, is_planted=is_planted)
     assert not found, "\n".join(map(str, found))
+
+
+def test_only_the_start_of_a_partition_that_was_added_is_accepted():
+    def is_accepted(kafka, apus, partition=3, error=0, validates=False):
+        def fetched(fields):
+            partitions = [{"PartitionIndex": partition, "CommittedOffset": 0, "Metadata": ""} | (fields or {})]
+            return {"Topics": [] if fields is None else [{"Name": "~b", "Partitions": partitions}]}
+
+        ended = [(Step(1, "CreateTopics", 7, {"Topics": [{"Name": "~b", "NumPartitions": 3}]}), {"Topics": [{"Name": "~b", "ErrorCode": 0}]}, {}),
+                 (Step(2, "CreatePartitions", 3, {"Topics": [{"Name": "~b", "Count": 4}], "ValidateOnly": validates}),
+                  {"Results": [{"Name": "~b", "ErrorCode": error}]}, {})]
+        run = types.SimpleNamespace(ended=ended, steps=[step for step, _, _ in ended])
+        [row] = [row for row in KNOWN if row.name == "offset-of-added-partition"]
+        return any(map(row.matches, differences(Step(3, "OffsetFetch", 7, {}), fetched(kafka), fetched(apus), run)))
+
+    assert is_accepted({"CommittedOffset": -1}, {}) and is_accepted(None, {})
+    assert not any([is_accepted({"CommittedOffset": 5}, {}), is_accepted({"Metadata": "m"}, {}), is_accepted(None, {"CommittedOffset": 1}),
+                    is_accepted(None, {}, partition=2), is_accepted(None, {}, error=37), is_accepted(None, {}, validates=True)])
 
 
 def test_the_page_lists_exactly_the_accepted_differences():

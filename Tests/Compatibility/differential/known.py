@@ -391,13 +391,37 @@ def invalid_expression_first(difference):
     )
 
 
+def added_partitions(run) -> set[tuple[str, str]]:
+    """The keys of the partitions that Kafka has added to a topic, with the topic's name and with its id."""
+    counts, ids, added = {}, {}, set()
+    for step, kafka, _ in run.ended:
+        if step.api not in ("CreateTopics", "CreatePartitions") or step.fields.get("validateOnly") or step.fields.get("ValidateOnly"):
+            continue
+        asked = {topic["Name"]: topic for topic in step.fields["Topics"]}
+        for result in kafka.get("Topics", kafka.get("Results", [])):
+            if result["ErrorCode"] != 0 or result["Name"] not in asked:
+                continue
+            name, topic = result["Name"], asked[result["Name"]]
+            if step.api == "CreateTopics":
+                counts[name] = max(topic["NumPartitions"], len(topic.get("Assignments") or ()), 1)
+                ids[name] = result.get("TopicId")
+                added = {entry for entry in added if entry[0] != name}
+            elif name in counts:
+                added |= {(key, str(index)) for key in (name, ids[name]) for index in range(counts[name], topic["Count"])}
+                counts[name] = topic["Count"]
+    return added
+
+
 @known(ends_run=True)
 def offset_of_added_partition(difference: Difference) -> bool:
-    if difference.step.api != "OffsetFetch" or not any(step.api == "CreatePartitions" for step in difference.run.steps):
+    has_no_offset = difference.field.endswith("Partitions.CommittedOffset") and set(difference.kafka) == {-1}
+    is_absent = difference.field.endswith(("Topics", "Topics.Partitions")) and not difference.kafka
+    if difference.step.api != "OffsetFetch" or not (has_no_offset or is_absent):
         return False
     values = flatten(difference.responses[1], (), (), collections.defaultdict(list))
-    return any(path[-1] == "CommittedOffset" and keys[: len(difference.keys)] == difference.keys and int(keys[-1]) >= 2 and 0 in found
-               for (path, keys), found in values.items())
+    offsets = {keys[-2:]: set(found) for (path, keys), found in values.items()
+               if path[-1] == "CommittedOffset" and keys[: len(difference.keys)] == difference.keys}
+    return bool(offsets) and offsets.keys() <= added_partitions(difference.run) and all(found == {0} for found in offsets.values())
 
 
 # Share groups
