@@ -1,5 +1,4 @@
 package import ApusCore
-import ClusterMetadata
 import LogStorage
 import Replication
 
