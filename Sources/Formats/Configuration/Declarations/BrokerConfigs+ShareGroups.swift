@@ -3,7 +3,8 @@ extension BrokerConfigs {
     static let shareGroups: [ConfigKey] = [
         ConfigKey(
             "apus.share.hold.ms", .long, "604800000", valid: .atLeast(0), .medium,
-            "How much longer than `retention.ms` a share group's unfinished job stays. With 0, dead letters expire too."),
+            "How much longer than `retention.ms` a share group's unfinished job stays. With 0, dead letters expire too."
+        ),
         ConfigKey(
             "errors.deadletterqueue.auto.create.topics.enable", .boolean, "false", .medium, update: .clusterWide,
             "Whether a missing dead-letter topic is created, with the permissions of the group's consumer."),
