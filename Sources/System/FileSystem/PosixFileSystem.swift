@@ -4,9 +4,9 @@ import Glibc
 public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     // Unchecked: adds no state to the base class.
 
-    /// Permissions before the umask, as in Kafka.
-    private static let fileMode: mode_t = 0o666
-    private static let directoryMode: mode_t = 0o777
+    /// Permissions before the umask, which decides only about the group. The files have records and secrets.
+    private static let fileMode: mode_t = 0o660
+    private static let directoryMode: mode_t = 0o770
     /// `F_OFD_SETLK`, which Glibc declares only for `_GNU_SOURCE`.
     private static let setOpenFileLock: Int32 = 37
     /// `O_NOATIME`, which Glibc declares only for `_GNU_SOURCE`.
@@ -156,7 +156,18 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
             let failure = Glibc.errno == EACCES || Glibc.errno == EAGAIN ? EWOULDBLOCK : Glibc.errno
             throw FileSystemError(.lock, errno: failure, path: path)
         }
+        if let slash = path.lastIndex(of: "/") { Self.closeToOthers(String(path[...slash])) }
         return file
+    }
+
+    /// Hides what Kafka or an earlier release has written to a directory that this process now owns. A power loss may
+    /// undo it until the next start.
+    private static func closeToOthers(_ directory: String) {
+        var status = stat()
+        // A sticky directory, such as /tmp, is shared on purpose.
+        guard stat(directory, &status) == 0, status.st_mode & 0o007 != 0, status.st_mode & S_ISVTX == 0 else { return }
+        // It fails for the root of a volume that belongs to another user. New files are closed there too.
+        _ = chmod(directory, status.st_mode & 0o7770)
     }
 
     public override func volume(of path: String) throws(FileSystemError) -> Volume {
