@@ -63,11 +63,25 @@ struct BrokerConfigurationTests {
     @Test("for a mistyped key the most similar one is suggested")
     func mistyped() throws {
         let configuration = try Self.load(
-            Self.combined + "\nmin.insync.replica=2\nlistener.name.internal.ssl.client.auth=none")
+            Self.combined + "\nnum.partition=2\nlistener.name.internal.ssl.client.auth=none")
         #expect(
             configuration.warnings.last
-                == "f:14: min.insync.replica is an unknown config and is ignored; did you mean min.insync.replicas?")
+                == "f:14: num.partition is an unknown config and is ignored; did you mean num.partitions?")
         #expect(configuration.warnings.count == 2)
+    }
+
+    @Test("a near miss of a config that keeps records or checks rights stops the start")
+    func nearMisses() {
+        let cases: KeyValuePairs<String, String> = [
+            "log.retention.hour": "log.retention.hours", "authorizer.class.nam": "authorizer.class.name",
+            "retention.ms": "log.retention.ms", "LOG_RETENTION_BYTES": "log.retention.bytes",
+            "min.insync.replica": "min.insync.replicas", "super.user": "super.users",
+            "listener.name.internal.ssl.client.aut": "ssl.client.auth",
+        ]
+        for (key, meant) in cases {
+            let error = #expect(throws: ConfigurationError.self) { try Self.load(Self.combined + "\n\(key)=1") }
+            #expect(error?.message.hasPrefix("f:14: \(key) is an unknown config, and close to \(meant),") == true)
+        }
     }
 
     @Test(

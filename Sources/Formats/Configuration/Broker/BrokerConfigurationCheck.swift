@@ -127,6 +127,39 @@ struct BrokerConfigurationCheck {
             throw self.unsupported(name, "Java classes are not supported; expected one of \(names)")
         }
         try self.refused()
+        try self.misspelt()
+    }
+
+    /// Parts of the names of the configs that keep records or check rights.
+    private static let guardedWords = [
+        "retention", "cleanup.policy", "insync", "unclean", "default.replication.factor", "delete.topic", "log.dir",
+        "durability", "protection", "authorizer", "super.users", "acl", "ssl.client.auth", "sasl.enabled",
+        "security.protocol", ".expected.", "required.scope", "claim", "reauth", ".addresses", "apus.http.token",
+    ]
+
+    /// Rejects an unknown key that is close to such a config, because the node would run with the default instead.
+    private func misspelt() throws(ConfigurationError) {
+        let lines = self.layers.properties.effective.compactMap { property -> String? in
+            guard let near = Self.guardedConfig(near: property.key) else { return nil }
+            return "\(property.origin): \(FileText.escaped(property.key)) is an unknown config, and close to \(near), "
+                + "which protects records or access; correct or remove it"
+        }
+        guard lines.isEmpty else { throw ConfigurationError(.unsupported, lines.joined(separator: "\n")) }
+    }
+
+    private static func guardedConfig(near key: String) -> String? {
+        // Bitnami's files name the directory of Kafka's own log output with logs.dir.
+        guard !Self.isKnown(key), key != "logs.dir", let near = Self.nearest(to: key) else { return nil }
+        return Self.guardedWords.contains { near.contains($0) } ? near : nil
+    }
+
+    /// The config that an unknown key may stand for, without the prefix of a listener.
+    private static func nearest(to key: String) -> String? {
+        let name = (ListenerConfig.suffix(of: key) ?? key).lowercased()
+        // Most configs of topics have this prefix in the file of a broker.
+        if ConfigTable.broker["log.\(name)"] != nil { return "log.\(name)" }
+        return NearestName.of(
+            name, among: ConfigTable.broker.keys.map(\.name) + AuthorizerConfiguration.ownKeys.sorted())
     }
 
     func warnings() -> [String] {
@@ -137,7 +170,8 @@ struct BrokerConfigurationCheck {
                 warnings.append("\(property.origin): \(key) is ignored: a KRaft cluster does not use ZooKeeper")
                 continue
             }
-            let near = NearestName.of(property.key, among: ConfigTable.broker.keys.map(\.name))
+            if Self.guardedConfig(near: property.key) != nil { continue }
+            let near = Self.nearest(to: property.key)
             let hint = near.map { "; did you mean \($0)?" } ?? ""
             let shown = near == nil && property.mayBePieceOfSecret ? "the line" : key
             warnings.append("\(property.origin): \(shown) is an unknown config and is ignored\(hint)")
