@@ -66,27 +66,28 @@ package struct SignOnRules: Sendable {
     package func renewed(
         _ old: SignOnGrant, claims: JSONValue?, profile: JSONValue?, lifetime: JSONValue?, now: Timestamp
     ) throws(SignOnError) -> SignOnGrant {
+        var new = old
         if let claims {
-            var new = try self.grant(claims, profile: profile, nonce: nil, now: now)
+            new = try self.grant(claims, profile: profile, nonce: nil, now: now)
             guard ExactText(new.subject) == ExactText(old.subject), new.user == old.user else {
                 throw Self.invalid("names another user than before. Log in again")
             }
             new.refreshToken = old.refreshToken
-            return new
+        } else {
+            try Self.check(profile, isOf: old.subject)
+            new.expiry = Timestamp(now.rawValue + (Self.milliseconds(lifetime) ?? Self.defaultLifetimeMs))
         }
-        try Self.check(profile, isOf: old.subject)
-        let groups = try self.groups(in: profile)
-        // Some providers omit an empty claim, and some have groups only in ID tokens. Keeping the old groups could keep a
-        // right, and dropping them could lose a denial.
-        if groups == nil, profile == nil || !old.groups.isEmpty {
+        var groups = try self.groups(in: claims)
+        if groups == nil { groups = try self.groups(in: profile) }
+        // Some providers omit an empty claim, and some have groups only in the first ID token. Keeping the old groups could
+        // keep a right, and dropping them could lose a denial.
+        if groups == nil, (claims ?? profile) == nil || !old.groups.isEmpty {
             throw SignOnError(
                 .refused,
                 "The identity provider no longer names the user's groups. Log in again. If this repeats, add the groups "
                     + "to its userinfo.")
         }
-        var new = old
         new.groups = groups ?? []
-        new.expiry = Timestamp(now.rawValue + (Self.milliseconds(lifetime) ?? Self.defaultLifetimeMs))
         return new
     }
 

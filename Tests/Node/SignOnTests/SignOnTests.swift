@@ -88,6 +88,17 @@ import Testing
         #expect(self.renewed(self.ann, claims: self.claims(#""sub":"bob""#)) == nil)
     }
 
+    @Test("a new ID token without the claim ends a login with groups, unless the userinfo has it")
+    func renewalWithoutGroups() {
+        let bare = self.claims(#""groups":null"#)
+        #expect(self.renewed(self.ann, claims: bare) == nil)
+        #expect(self.renewed(self.ann, claims: bare, profile: bare) == nil)
+        #expect(self.renewed(self.ann, claims: bare, profile: self.claims("")) == self.ann)
+        var ungrouped = self.ann
+        ungrouped.groups = []
+        #expect(self.renewed(ungrouped, claims: bare) == ungrouped)
+    }
+
     @Test("without a new ID token, a login with groups ends unless the userinfo has the claim")
     func renewalWithoutToken() {
         let bare = self.claims(#""groups":null"#)

@@ -83,7 +83,7 @@ import Testing
                 if Timestamp(now) >= grant.expiry { end = .outage }
             } else if provider.isRevoked {
                 end = .revoked
-            } else if !provider.sendsIDToken, !provider.namesGroups, !confirmed.groups.isEmpty {
+            } else if !provider.namesGroups, !confirmed.groups.isEmpty {
                 end = .unnamedGroups
             } else {
                 confirmed = (now, provider.groups)
