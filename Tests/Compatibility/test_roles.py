@@ -1,5 +1,6 @@
 """Roles and groups in ACLs: on the Kafka protocol, over HTTP, and for requests that go on to the controller."""
 
+import base64
 import contextlib
 import json
 import time
@@ -30,7 +31,7 @@ DENIED = KafkaError.TOPIC_AUTHORIZATION_FAILED
 def cluster(apus, request):
     users = jaas(PLAIN, user_admin=SECRETS["admin"], **{f"user_{user}": PASSWORD for user in USERS})
     with managed_cluster(apus, request, [
-        f"{LISTENER}.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", f"{LISTENER}.plain.sasl.jaas.config={users}",
+        f"{LISTENER}.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER,SCRAM-SHA-256", f"{LISTENER}.plain.sasl.jaas.config={users}",
         f"{LISTENER}.oauthbearer.sasl.jaas.config={jaas(MODULE)}", "apus.sasl.oauthbearer.groups.claim.name=groups",
         (f"{LISTENER}.oauthbearer.sasl.server.callback.handler.class="
          f"{OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"),
@@ -184,6 +185,19 @@ def test_a_delegation_token_does_not_escape_the_denial_of_a_group(cluster):
         assert ask("Expire", ExpiryTimePeriodMs=-1) == 0
     assert [create(["employees"]), create(["contractors"])] == [0, KafkaError.DELEGATION_TOKEN_AUTHORIZATION_FAILED]
     await_audit(cluster, "User:olga", "would escape a denial for Group:contractors")
+
+
+def test_an_earlier_delegation_token_follows_a_later_denial_of_a_group(cluster):
+    def describe():
+        api = Client(cluster, created["TokenId"], password=base64.b64encode(created["Hmac"]).decode())
+        return api.request("GET", "topics/bonuses")[0]
+
+    change(cluster, "topics create --topic bonuses --partitions 1", "acls add --allow-principal User:olga --topic bonuses")
+    with logged_in(cluster, 0, ["temps"]) as connection:
+        created = connection.ask("CreateDelegationToken", 2, Renewers=[], MaxLifetimeMs=-1)
+    before = describe()
+    change(cluster, "acls add --deny-principal Group:temps --topic bonuses")
+    assert (before, describe()) == (200, 403)
 
 
 def test_a_connection_has_the_groups_of_its_latest_login(cluster):

@@ -59,7 +59,8 @@ extension Admin {
         try await self.send(request, "setting the \(function.mechanism.rawValue) password of user '\(user)'")
     }
 
-    /// Deletes credentials of a user, and returns those that existed. Open connections of the user remain.
+    /// Deletes credentials of a user, and returns those that existed. With the last one, its connections and
+    /// delegation tokens end.
     ///
     /// - Throws: `refused`, or the errors of `ClusterClient.request`. Some credentials may have been deleted.
     package func deleteScramCredentials(

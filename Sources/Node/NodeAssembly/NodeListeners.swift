@@ -114,6 +114,8 @@ final class NodeListeners: NodeComponent {
     /// A listener that has started or stopped ignores another start.
     func committed(_ publication: MetadataPublication, controller: NodeID) {
         if self.place == .controller { for listener in self.listeners { listener.start() } }
+        self.node.security.endLogins(
+            revokedBy: publication, on: self.network, metadata: self.node.metadata, loop: self.node.platform.control)
     }
 
     func brokerServes() {

@@ -101,6 +101,19 @@ import Testing
         #expect(Set(subjects).count == 4)
     }
 
+    @Test("Unknown groups bring the denials of all groups, and none of their rights") func unknownGroups() throws {
+        let ann = try self.subject("ann")
+        let token = Authorizer.Subject(principal: ann.principal, host: ann.host, hasUnknownGroups: true)
+        func allows(_ entries: [AccessControlEntry]) throws -> Bool {
+            let list = try self.list(entries, members: ["guests:Group:night", "staff:User:bob"])
+            return self.authorizer.operations(allowedTo: token, on: .topic, "t", in: list).allows(.write)
+        }
+        let deniers = ["Group:night", "Role:guests", "Role:staff", "User:bob"]
+        let allowed: [Bool] = try deniers.map { try allows([self.entry(.allow, "User:ann"), self.entry(.deny, $0)]) }
+        #expect(allowed == [false, false, true, true])
+        #expect(try !allows([self.entry(.allow, "Group:night"), self.entry(.allow, "Role:guests")]))
+    }
+
     @Test("refuses a list or a stray space in the name of a member")
     func mistypedMembers() {
         func problem(_ name: String) -> String {

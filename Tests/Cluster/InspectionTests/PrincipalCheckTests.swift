@@ -50,38 +50,4 @@ import Testing
             #expect(lines.first == "1 name in quotas: see 'apus quotas list'")
         }
     }
-
-    @Test("reports the delegation tokens that are older than a group's denial")
-    func earlierTokens() throws {
-        let pace = Pace(interval: .seconds(60))
-        var image = MetadataImage()
-        func isReported(after record: MetadataRecord, at time: Timestamp = 20) throws -> Bool {
-            let before = image
-            try image.apply(record, at: image.lastOffset + 1, epoch: 1)
-            var events = MetadataEvents(pace: pace)
-            let publication = MetadataPublication(image: image, delta: MetadataDelta(from: before, to: image))
-            events.take(publication, after: before, at: 10)
-            let view = ClusterView(image: image, events: events, time: time, minInsyncReplicas: 2)
-            return ClusterChecks(view, pace: pace).results.observations.contains { $0.subject == "delegation tokens" }
-        }
-        func acl(_ id: UInt64, _ principal: String, _ permission: AccessPermission = .deny) -> MetadataRecord {
-            let entry = AccessControlEntry(
-                resourceType: .topic, resourceName: "t\(id)", patternType: .literal, principal: principal, host: "*",
-                operation: .read, permission: permission)
-            return .accessControlEntry(entry.record(id: KafkaUUID(high: 1, low: id)))
-        }
-        let token = DelegationToken(
-            owner: "User:ann", requester: "User:ann", renewers: [], issueTimestamp: 5, maxTimestamp: 100,
-            expirationTimestamp: 100)
-        let member = RoleMember(role: "guests", member: Principal(type: "Group", name: "b"))
-        let harmless: [MetadataRecord] = [
-            acl(1, "Group:a"), .delegationToken(token.record(id: "id")), acl(2, "Group:a", .allow), acl(3, "User:ann"),
-            acl(4, "Role:guests"),
-        ]
-        let escaped: [MetadataRecord] = [.config(member.record(origin: "")), acl(5, "Role:guests"), acl(6, "Group:a")]
-        let reported: [Bool] = try (harmless + escaped).map { try isReported(after: $0) }
-        #expect(reported == [false, false, false, false, false, true, true, true])
-        let isExpiredReported = try isReported(after: acl(7, "Group:a"), at: 101)
-        #expect(!isExpiredReported)
-    }
 }

@@ -1,5 +1,6 @@
 import ApusCore
 import SASL
+import Synchronization
 import Testing
 
 /// The example of RFC 7677, section 3: user `user`, password `pencil`.
@@ -208,6 +209,21 @@ struct ScramTests {
         #expect(throws: LoginFailure.self) { try client.answer(Array("v=YWJj".utf8)) }
     }
 
+    @Test("a user who is deleted after the challenge does not log in")
+    func deletedMeanwhile() throws {
+        final class Users: Sendable {
+            let keys = Mutex<ScramKeys?>(Example.keys(.sha256, password: "pencil"))
+        }
+        let users = Users()
+        let server = ScramServer(.sha256) { _ in users.keys.withLock { $0 } }
+        let login = ClientLogin(.scramSHA256, user: "user", password: "pencil")
+        let step = try log(in: login, to: .scram(server)) { token, count in
+            if count == 1 { users.keys.withLock { $0 = nil } }
+            return token
+        }
+        #expect(step.text == "the user is unknown or the password is wrong")
+    }
+
     @Test("descriptions of credentials contain no secrets")
     func descriptions() {
         let keys = Example.keys(.sha256, password: "pencil")
@@ -233,7 +249,7 @@ struct ScramTests {
                 Issue.record("the token does not authenticate")
                 return
             }
-            #expect(user == LoggedIn(name: "alice", expiry: 5, usesToken: true))
+            #expect(user == LoggedIn(name: "alice", expiry: 5, tokenID: "id"))
         }
         let wrong = "the user is unknown or the password is wrong"
         for (user, password) in [("id", "secret key"), ("other", hmac), ("alice", hmac)] {

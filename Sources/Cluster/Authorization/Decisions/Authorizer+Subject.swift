@@ -7,12 +7,15 @@ extension Authorizer {
         package let host: HostAddress
         /// The names from its token, without `Group:`.
         package let groups: [String]
+        /// Whether it acts for a user who may be in any group. The denials of all groups then apply, but not their rights.
+        package let hasUnknownGroups: Bool
         private var resolved: (stamp: AccessControlList.Stamp, memberships: Set<ExactText>)?
 
-        package init(principal: Principal, host: HostAddress, groups: [String] = []) {
+        package init(principal: Principal, host: HostAddress, groups: [String] = [], hasUnknownGroups: Bool = false) {
             self.principal = principal
             self.host = host
             self.groups = groups
+            self.hasUnknownGroups = hasUnknownGroups
         }
 
         /// Looks up the groups and roles once. Until `list` changes, decisions do not repeat that.
@@ -32,7 +35,7 @@ extension Authorizer {
         }
 
         package static func == (lhs: Subject, rhs: Subject) -> Bool {
-            lhs.principal == rhs.principal && lhs.host == rhs.host
+            lhs.principal == rhs.principal && lhs.host == rhs.host && lhs.hasUnknownGroups == rhs.hasUnknownGroups
                 && lhs.groups.elementsEqual(rhs.groups) { ExactText($0) == ExactText($1) }
         }
 
@@ -88,24 +91,11 @@ extension AccessControlList {
         return nil
     }
 
-    /// Whether a group has got a denial since `old`, directly or through a role.
-    package func addsGroupDenial(since old: AccessControlList) -> Bool {
-        var denied: Set<Principal> = []
-        for id in self.entries.changedKeys(from: old.entries) where old.entries[id] == nil {
-            guard let entry = self.entries[id], entry.permission == .deny else { continue }
-            if let principal = Principal(entry.principal) { denied.insert(principal) }
-        }
-        for principal in denied {
-            let isRole: Bool = principal.type == Principal.roleType
-            let affected: [Principal] = isRole ? self.members(ofRole: principal.name) : [principal]
-            if affected.contains(where: { $0.type == Principal.groupType }) { return true }
-        }
-        for added in self.members.changedKeys(from: old.members) where old.members[added] == nil {
-            guard added.member.type == Principal.groupType else { continue }
-            let grants: [Grant] = self.holdings[ExactText("\(Principal.roleType):\(added.role)")]?.keys ?? []
-            if grants.contains(where: { $0.permission == .deny }) { return true }
-        }
-        return false
+    /// Whether the principal of an ACL is a group, or a role with a group among its members.
+    func standsForGroup(_ text: ExactText) -> Bool {
+        guard let principal = Principal(text.text) else { return false }
+        guard principal.type == Principal.roleType else { return principal.type == Principal.groupType }
+        return self.membersByRole[ExactText(principal.name)]?.contains { $0.key.type == Principal.groupType } ?? false
     }
 
     fileprivate func roles(of principal: Principal, or groups: [ExactText]) -> Set<String> {

@@ -103,6 +103,10 @@ package struct Authorizer: Sendable {
             Self.forEachRule(of: principal, from: subject.host, in: entries, body)
             if principal != everyone { Self.forEachRule(of: everyone, from: subject.host, in: entries, body) }
             Self.forEachRule(ofAny: memberships, from: subject.host, in: entries, body)
+            guard subject.hasUnknownGroups else { return }
+            for (other, _) in entries where list.standsForGroup(other) {
+                Self.forEachRule(of: other, from: subject.host, in: entries) { if $0.permission == .deny { body($0) } }
+            }
         }
     }
 

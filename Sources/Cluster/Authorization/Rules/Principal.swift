@@ -7,6 +7,8 @@ package struct Principal: Hashable, Sendable, CustomStringConvertible {
     /// `type:name`, as entries and `super.users` write it.
     package let description: String
 
+    /// The start of the names that single sign-on gives its users.
+    package static let signOnPrefix = "sso:"
     package static let userType = "User"
     package static let groupType = "Group"
     package static let roleType = "Role"

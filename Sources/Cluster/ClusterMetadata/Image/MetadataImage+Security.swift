@@ -46,3 +46,12 @@ extension MetadataImage {
             expirationTimestamp: record.expirationTimestamp)
     }
 }
+
+extension MetadataImage {
+    /// The mechanisms for which a user has a password; empty if there is no such user.
+    package func scramMechanisms(of user: String) -> [Int8] {
+        ScramCredential.mechanisms.filter {
+            self.scramCredentials[ScramCredential.Key(user: user, mechanism: $0)] != nil
+        }
+    }
+}

@@ -10,7 +10,10 @@ extension MetadataDelta {
         self.changedControllers = Self.differences(old.controllers, new.controllers)
         self.changedFeatures = Self.differences(old.features, new.features)
         self.changedClientQuotas = Set(new.clientQuotas.changedKeys(from: old.clientQuotas))
-        self.changedScramUsers = Set(new.scramCredentials.changedKeys(from: old.scramCredentials).map(\.user))
+        let credentials = new.scramCredentials.changedKeys(from: old.scramCredentials)
+        self.changedScramUsers = Set(credentials.map(\.user))
+        // A new password cannot be told from a namesake.
+        self.deletedScramUsers = Set(credentials.filter { old.scramCredentials[$0] != nil }.map { ExactText($0.user) })
         self.hasChangedAccessControl = old.accessControl != new.accessControl
         self.hasChangedDelegationTokens = old.delegationTokens != new.delegationTokens
         self.hasChangedProducerIDs = old.nextProducerID != new.nextProducerID

@@ -22,6 +22,8 @@ package struct MetadataDelta: Equatable, Sendable {
     package internal(set) var changedFeatures: Set<String> = []
     package internal(set) var changedClientQuotas: Set<ClientQuotaEntity> = []
     package internal(set) var changedScramUsers: Set<String> = []
+    /// Users that have lost their last credential, even if the new image has a namesake.
+    package internal(set) var deletedScramUsers: Set<ExactText> = []
     package internal(set) var hasChangedAccessControl = false
     package internal(set) var hasChangedDelegationTokens = false
     package internal(set) var hasChangedProducerIDs = false
@@ -68,7 +70,11 @@ package struct MetadataDelta: Equatable, Sendable {
             let parts = record.entity.map { ClientQuotaEntity.Part(type: $0.entityType, name: $0.entityName) }
             self.changedClientQuotas.insert(ClientQuotaEntity(parts))
         case .userScramCredential(let record): self.changedScramUsers.insert(record.name)
-        case .removeUserScramCredential(let record): self.changedScramUsers.insert(record.name)
+        case .removeUserScramCredential(let record):
+            self.changedScramUsers.insert(record.name)
+            if image.scramMechanisms(of: record.name) == [record.mechanism] {
+                self.deletedScramUsers.insert(ExactText(record.name))
+            }
         case .accessControlEntry, .removeAccessControlEntry: self.hasChangedAccessControl = true
         case .delegationToken, .removeDelegationToken: self.hasChangedDelegationTokens = true
         case .noOp, .zkMigrationState, .beginTransaction, .endTransaction, .abortTransaction: break

@@ -118,6 +118,14 @@ extension Controller {
         return self.expiredTokens.isEmpty
     }
 
+    /// Removes the tokens that a user owns, of which there are at most `tokensMax`.
+    func removeTokens(of user: String, _ draft: inout RecordDraft) {
+        let owner = ExactText(Principal(type: Principal.userType, name: user).description)
+        guard self.tokenCounts.byOwner[owner.text] != nil else { return }
+        let owned = self.image.delegationTokens.filter { ExactText($0.value.owner) == owner }
+        for id in owned.map(\.key).sorted() { draft.removeDelegationToken(id) }
+    }
+
     // MARK: - Parts
 
     private func delegationTokenLimits() throws(ControllerError) -> DelegationTokenLimits {

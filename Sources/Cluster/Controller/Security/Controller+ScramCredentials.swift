@@ -12,7 +12,7 @@ extension Controller {
     /// AlterUserScramCredentials, key 51, version 0: sets and deletes SCRAM credentials (KIP-554).
     ///
     /// A user may occur only once in a request, whatever the mechanism is. The records of all successful users are
-    /// written together.
+    /// written together. The delegation tokens of a user end with its last credential.
     ///
     /// - Parameter keys: computes the stored key and the server key from a salted password.
     package mutating func alterUserScramCredentials(
@@ -44,6 +44,7 @@ extension Controller {
                         .duplicateResource, "A user credential cannot be altered twice in the same request")
                 }
                 draft.append(record)
+                if draft.image.scramMechanisms(of: user).isEmpty { self.removeTokens(of: user, &draft) }
             } catch {
                 result.errorCode = error.code
                 result.errorMessage = error.message

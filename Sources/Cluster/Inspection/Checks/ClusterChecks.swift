@@ -66,9 +66,6 @@ package struct ClusterChecks {
         results.observations += [self.zoneRisk, self.missingSpare, self.earlierRelease].compactMap(\.self)
         results.observations += self.formerControllers
         if let names = PrincipalCheck.observation(in: image) { results.observations.append(names) }
-        if let tokens = PrincipalCheck.earlierTokens(in: self.view, pace: self.pace) {
-            results.observations.append(tokens)
-        }
         results.add(self.controllers)
         self.blameDisks(in: &results.observations)
         Self.joinVolumes(in: &results.observations)

@@ -1,5 +1,4 @@
 package import ApusCore
-import Authorization
 package import ClusterMetadata
 
 /// What the checks need of the past of the metadata. Every broker keeps it, so a new inspector knows it too.
@@ -10,8 +9,6 @@ package struct MetadataEvents: Sendable {
     private var joins: [NodeID: Timestamp] = [:]
     /// When each running broker was removed from ISRs, the oldest first.
     private var shrinks: [NodeID: [Timestamp]] = [:]
-    /// When a group last got a denial while delegation tokens existed.
-    private(set) var groupDeniedAt: Timestamp?
 
     /// Removals within this time are one event: a follower that stalls once leaves all its ISRs.
     private let spacing: Int64
@@ -22,11 +19,6 @@ package struct MetadataEvents: Sendable {
     /// Takes a change of the metadata. Its cost grows with the change.
     package mutating func take(_ publication: MetadataPublication, after before: MetadataImage, at now: Timestamp) {
         let image = publication.image
-        if publication.delta.hasChangedAccessControl, !image.delegationTokens.isEmpty,
-            image.accessControl.addsGroupDenial(since: before.accessControl)
-        {
-            self.groupDeniedAt = now
-        }
         for id in publication.delta.changedBrokers {
             let isFenced = image.brokers[id]?.isFenced == true
             self.fencedSince[id] = isFenced ? self.fencedSince[id] ?? now : nil

@@ -5,8 +5,8 @@ import ClusterMetadata
 /// Finds stored names that match no client. Kafka accepts them, so they are not refused.
 package enum PrincipalCheck {
     static let name = "principals"
-    /// The start of the names that `SignOnName` makes, and the punctuation that it keeps.
-    private static let (signOnPrefix, signOnPunctuation) = ("sso:", "_-@")
+    /// The punctuation that `SignOnName` keeps.
+    private static let signOnPunctuation = "_-@"
     private static let shownMax = 5
 
     /// What to write instead of a principal that matches no client; nil if it can match.
@@ -20,12 +20,12 @@ package enum PrincipalCheck {
         if principal.type == Principal.roleType { return RoleMember.problem(withRole: name) }
         if let inner = Principal(name), types.contains(inner.type) { return "a name must not begin with a type" }
         guard hasSignOn, principal.type == Principal.userType, self.isSignOnUser(name) else { return nil }
-        let claim = String(partlyPercentEncoded: name.utf8.dropFirst(self.signOnPrefix.utf8.count))
-        let escaped: String = self.signOnPrefix + claim.percentEncoded(keeping: self.signOnPunctuation)
+        let claim = String(partlyPercentEncoded: name.utf8.dropFirst(Principal.signOnPrefix.utf8.count))
+        let escaped: String = Principal.signOnPrefix + claim.percentEncoded(keeping: self.signOnPunctuation)
         return ExactText(escaped) == ExactText(name) ? nil : "for single sign-on, use User:\(escaped)"
     }
 
-    private static func isSignOnUser(_ name: String) -> Bool { name.utf8.starts(with: self.signOnPrefix.utf8) }
+    private static func isSignOnUser(_ name: String) -> Bool { name.utf8.starts(with: Principal.signOnPrefix.utf8) }
 
     /// Nil without roles, groups and sign-on, so that an upgrade alone raises no finding.
     static func observation(in image: MetadataImage) -> Observation? {
@@ -65,23 +65,5 @@ package enum PrincipalCheck {
             remedy: "Add it with the right name, and remove the wrong one. Quotas apply only to users.")
         seen.consequences = distinct.prefix(self.shownMax).map { Wording.clipped($0, to: Observation.subjectBytesMax) }
         return seen
-    }
-
-    /// Reports for an hour the delegation tokens that are older than a group's denial. Only the identity provider knows
-    /// whether their owners are in the group. They are only counted, because listing them needs further rights.
-    static func earlierTokens(in view: ClusterView, pace: Pace) -> Observation? {
-        guard let deniedAt = view.events.groupDeniedAt else { return nil }
-        let ageMs: Int64 = view.time - deniedAt
-        guard ageMs < pace.minutes(60).milliseconds else { return nil }
-        var count = 0
-        for (_, token) in view.image.delegationTokens where token.issueTimestamp <= deniedAt {
-            if !token.isExpired(at: view.time) { count += 1 }
-        }
-        guard count > 0 else { return nil }
-        return Observation(
-            check: self.name, subject: "delegation tokens", severity: .warning,
-            value: "\(Wording.count(count, "delegation token")) may escape a new denial for a group",
-            cause: "A delegation token has the rights of its owner, but no groups.",
-            remedy: "Run 'apus tokens list'. For each owner in that group, add the denial for its User: principal too.")
     }
 }

@@ -8,6 +8,8 @@ package struct AuthorizerConfiguration: Hashable, Sendable {
     package let allowsEveryoneWithoutACL: Bool
     /// Whether a listener takes users or groups from an identity provider in a way that Kafka does not know.
     package let usesSignOn: Bool
+    /// Whether a listener takes groups from OAuth tokens, whose users have ordinary names.
+    package let usesGroupsClaim: Bool
 
     /// `early.start.listeners`: listeners that accept requests before the ACLs are loaded. Defaults to the controller
     /// listeners.
@@ -37,10 +39,10 @@ package struct AuthorizerConfiguration: Hashable, Sendable {
         }
         self.earlyStartListeners = try Self.earlyStartListeners(layers, settings, listeners)
         self.allowsEveryoneWithoutACL = layers.text("allow.everyone.if.no.acl.found")?.trimmed.lowercased() == "true"
-        self.usesSignOn = layers.properties.values.contains { name, text in
-            (name == "apus.oidc.issuer" || name.hasSuffix("apus.sasl.oauthbearer.groups.claim.name"))
-                && !text.trimmed.isEmpty
+        self.usesGroupsClaim = layers.properties.values.contains { name, text in
+            name.hasSuffix("apus.sasl.oauthbearer.groups.claim.name") && !text.trimmed.isEmpty
         }
+        self.usesSignOn = self.usesGroupsClaim || layers.properties["apus.oidc.issuer"]?.value.trimmed.isEmpty == false
     }
 
     private static func earlyStartListeners(

@@ -111,6 +111,7 @@ extension ListenerSecurity {
                 "listener \(name): the JAAS entry for \(mechanism.rawValue) needs a username and a password, which "
                     + "nodes use to authenticate to each other")
         }
+        self.ownUsers.withLock { _ = $0.insert(ExactText(user)) }
         return ClientLogin(mechanism, user: user, password: password)
     }
 

@@ -25,6 +25,8 @@ package final class ListenerSecurity: Sendable {
     let signOn: SignOnSettings?
     /// By listener name.
     let policies = Mutex<[String: LoginPolicy]>([:])
+    /// The names with which this node logs in to others.
+    let ownUsers = Mutex<Set<ExactText>>([])
     private let state: Mutex<State>
     /// Locked during a reload, so that an older reload cannot replace a newer one. A stuck disk can hold it for ever.
     private let reloading = Mutex(())

@@ -121,10 +121,11 @@ final class LoginHandler: FrameHandler {
     private func finish(_ success: ServerLogin.Success, _ state: ConnectionLogin, _ connection: Connection) {
         let isRenewal = state.done != nil
         state.done = success.login
+        state.tokenID = success.tokenID
         connection.sessionEnd = success.lifetime.map { connection.loop.now + $0 } ?? .distantFuture
         self.metrics.succeeded(isRenewal: isRenewal)
         connection.authenticated(
-            as: PeerPrincipal(name: success.login.name, usesToken: success.usesToken, groups: success.groups))
+            as: PeerPrincipal(name: success.login.name, usesToken: success.tokenID != nil, groups: success.groups))
     }
 
     /// Counts the failure once. It is logged when the connection is closed, by either side.
@@ -152,6 +153,8 @@ final class ConnectionLogin: @unchecked Sendable {
     var underWay: ServerLogin?
     /// The completed authentication; nil before the first one.
     var done: ServerLogin.Renewed?
+    /// The id of the delegation token of that authentication.
+    var tokenID: String?
     /// The earliest time of the next re-authentication.
     var renewableAt = Instant(nanoseconds: .min)
 

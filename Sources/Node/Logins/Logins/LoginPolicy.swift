@@ -46,7 +46,9 @@ package final class LoginPolicy: Sendable {
     /// Refuses a user who has valid credentials, but could be taken for a user of single sign-on. A delegation token acts for
     /// its owner, who may be one.
     func refusal(of login: LoggedIn) -> LoginFailure? {
-        guard self.hasSignOn, SignOnName.isReserved(login.name), !login.isSignedOn, !login.usesToken else { return nil }
+        guard self.hasSignOn, SignOnName.isReserved(login.name), !login.isSignedOn, login.tokenID == nil else {
+            return nil
+        }
         return LoginFailure(SignOnName.refusal, answer: SignOnName.refusal)
     }
 

@@ -32,18 +32,18 @@ package struct ServerLogin: Sendable {
         package var lifetime: Interval?
         /// Nil if the client expects no response.
         package var answer: ByteSlice?
-        /// Whether the client authenticated with a delegation token.
-        package var usesToken: Bool
+        /// The id of the delegation token with which the client authenticated; nil without one.
+        package var tokenID: String?
         /// The groups that its token names.
         package var groups: [String]
 
         package init(
-            login: Renewed, lifetime: Interval?, answer: ByteSlice?, usesToken: Bool = false, groups: [String] = []
+            login: Renewed, lifetime: Interval?, answer: ByteSlice?, tokenID: String? = nil, groups: [String] = []
         ) {
             self.login = login
             self.lifetime = lifetime
             self.answer = answer
-            self.usesToken = usesToken
+            self.tokenID = tokenID
             self.groups = groups
         }
     }
@@ -197,7 +197,7 @@ package struct ServerLogin: Sendable {
                 ? nil : Self.answer(last ?? [], to: request, lifetime: lifetime?.milliseconds ?? 0)
             return .success(
                 Success(
-                    login: login, lifetime: lifetime, answer: answer, usesToken: loggedIn.usesToken,
+                    login: login, lifetime: lifetime, answer: answer, tokenID: loggedIn.tokenID,
                     groups: loggedIn.groups))
         }
     }

@@ -14,7 +14,7 @@ import Glibc
 package struct ScramServer: Sendable {
     private enum State {
         case waitingForFirst
-        indirect case waitingForProof(ScramMessage.ClientFirst, Challenge, Credential?)
+        indirect case waitingForProof(ScramMessage.ClientFirst, Challenge)
         case ended
     }
 
@@ -68,8 +68,7 @@ package struct ScramServer: Sendable {
         self.state = .ended
         switch state {
         case .waitingForFirst: return self.begin(token)
-        case .waitingForProof(let first, let asked, let credential):
-            return self.finish(token, first, asked, credential)
+        case .waitingForProof(let first, let asked): return self.finish(token, first, asked)
         case .ended: preconditionFailure("the exchange has ended")
         }
     }
@@ -88,7 +87,7 @@ package struct ScramServer: Sendable {
             nonce: first.nonce + self.nonce, salt: credential?.salt ?? ScramNonce.salt(forUnknown: first.user),
             iterations: credential?.iterations ?? ScramKeys.iterationsMin)
         let challenge = Challenge(nonce: asked.nonce, bytes: asked.bytes)
-        self.state = .waitingForProof(first, challenge, credential)
+        self.state = .waitingForProof(first, challenge)
         return .challenge(challenge.bytes)
     }
 
@@ -100,10 +99,7 @@ package struct ScramServer: Sendable {
         return self.tokens(first.user).map { .token($0) }
     }
 
-    private func finish(
-        _ token: [UInt8], _ first: ScramMessage.ClientFirst, _ asked: Challenge,
-        _ credential: Credential?
-    ) -> ServerStep {
+    private func finish(_ token: [UInt8], _ first: ScramMessage.ClientFirst, _ asked: Challenge) -> ServerStep {
         guard let final = ScramMessage.ClientFinal(token) else {
             return .failure(LoginFailure("invalid last SCRAM message"))
         }
@@ -121,11 +117,12 @@ package struct ScramServer: Sendable {
         }
         let wrong = LoginFailure("the user is unknown or the password is wrong")
         let (keys, login): (ScramKeys, LoggedIn)
-        switch credential {
+        // The credential may have been deleted since the challenge.
+        switch self.credential(first) {
         case .user(let known)?: (keys, login) = (known, LoggedIn(name: first.user))
         case .token(let known)?:
             keys = known.credential.keys
-            login = LoggedIn(name: known.owner, expiry: known.expiry, usesToken: true)
+            login = LoggedIn(name: known.owner, expiry: known.expiry, tokenID: first.user)
         case nil: return .failure(wrong)
         }
         let signature = self.function.authenticationCode(key: keys.storedKey, message)

@@ -15,6 +15,7 @@ package final class AccessControl: Sendable {
     let audit: AccessAudit
     private let denials: Counter
     private let interBrokerListener: String?
+    private let usesGroupsClaim: Bool
 
     package init(
         configuration: BrokerConfiguration, metadata: PublishedMetadata, metrics: MetricRegistry, log: Logger,
@@ -27,6 +28,7 @@ package final class AccessControl: Sendable {
         }
         self.metadata = metadata
         self.interBrokerListener = configuration.listeners.interBrokerName
+        self.usesGroupsClaim = configuration.authorizer?.usesGroupsClaim ?? false
         self.audit = AccessAudit(log: log, clock: clock)
         self.denials = metrics.counter(
             "apus_access_denials_total", "Denied operations on resources that clients named in a request.")
@@ -166,6 +168,12 @@ package final class AccessControl: Sendable {
     /// False until the first metadata is available. Only super users can be authorized until then.
     func canDecide(about caller: CallerIdentity) -> Bool {
         self.authorizer == nil || caller.isSuperUser || self.metadata.current.endOffset > 0
+    }
+
+    /// Whether a user logs in through an identity provider that names groups.
+    func mayHaveGroups(_ user: Principal) -> Bool {
+        if user.name.utf8.starts(with: Principal.signOnPrefix.utf8) { return true }
+        return self.usesGroupsClaim && self.metadata.current.image.scramMechanisms(of: user.name).isEmpty
     }
 
     func isSuperUser(_ principal: Principal) -> Bool { self.authorizer?.isSuperUser(principal) ?? false }

@@ -63,7 +63,9 @@ package final class CallerIdentity: Sendable {
         principal: Principal, groups: [String] = [], address: HostAddress, listener: String,
         isTokenAuthenticated: Bool = false, loginCount: Int? = nil, access: AccessControl
     ) {
-        let subject = Authorizer.Subject(principal: principal, host: address, groups: groups)
+        let subject = Authorizer.Subject(
+            principal: principal, host: address, groups: groups,
+            hasUnknownGroups: isTokenAuthenticated && access.mayHaveGroups(principal))
         self.subject = subject
         self.resolvedSubject = Mutex(subject)
         self.account = Account(of: principal.name)

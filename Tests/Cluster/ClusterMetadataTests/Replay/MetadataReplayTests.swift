@@ -47,6 +47,31 @@ struct MetadataReplayTests {
         #expect(replay.publish() == nil)
     }
 
+    @Test("A user counts as deleted with its last credential, also if a namesake follows")
+    func deletedUsers() throws {
+        func set(_ mechanism: Int8, iterations: Int32 = 4096) -> MetadataRecord {
+            var record = UserScramCredentialRecord()
+            record.name = "a"
+            record.mechanism = mechanism
+            record.iterations = iterations
+            return .userScramCredential(record)
+        }
+        func remove(_ mechanism: Int8) -> MetadataRecord {
+            var record = RemoveUserScramCredentialRecord()
+            record.name = "a"
+            record.mechanism = mechanism
+            return .removeUserScramCredential(record)
+        }
+        var replay = MetadataReplay()
+        try self.apply([set(1), set(2), remove(1), set(2)], to: &replay)
+        let first = try self.publish(&replay)
+        #expect(first.delta.deletedScramUsers.isEmpty)
+        try self.apply([remove(2), set(2, iterations: 8192)], to: &replay)
+        let second = try self.publish(&replay)
+        #expect(second.delta.deletedScramUsers == [ExactText("a")])
+        #expect(second.delta == MetadataDelta(from: first.image, to: second.image))
+    }
+
     @Test("A topic that was created and deleted between two publications is only transient")
     func shortLivedTopic() throws {
         var replay = MetadataReplay()
