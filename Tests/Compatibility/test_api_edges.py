@@ -24,7 +24,8 @@ def test_an_empty_or_misplaced_filter_deletes_no_acls(api):
     acls = [{"principal": f"User:{user}", "operation": "READ", "resource_type": "TOPIC", "resource_name": "t"} for user in "xy"]
     api("POST", "acls", {"acls": acls})
     for name in ("principal", "host", "resource_name"):
-        assert api("DELETE", "acls", resource_type="TOPIC", **{name: ""})["data"] == []
+        status, error = api.request("DELETE", "acls", resource_type="TOPIC", **{name: ""})
+        assert (status, error["field"]) == (400, name)
     status, error = api.request("DELETE", "acls", {"principal": "User:x"}, resource_type="TOPIC")
     assert (status, error["field"]) == (400, "principal")
     wide = dict.fromkeys(("resource_type", "pattern_type", "operation", "permission"), "ANY")

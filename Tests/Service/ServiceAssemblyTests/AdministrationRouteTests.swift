@@ -125,7 +125,9 @@ struct AdministrationRouteTests {
                 PATCH roles?name=r {"add":["Group:g"]} -> 204
                 PATCH roles?name=r {"add":["Group:g"],"remove":["Group:g"]} -> 400
                 # An empty name, as from an unset variable, must not remove everything.
-                DELETE acls?resource_type=TOPIC&resource_name= -> 200 data=[]
+                DELETE acls?resource_type=TOPIC&resource_name= -> 400 field=resource_name
+                DELETE v3/acls?resource_type=ANY&pattern_type=ANY&operation=ANY&permission=ANY&principal=
+                    -> 400 field=principal
                 DELETE acls?resource_type=TOPIC -> 200 data.resource_name=[orders]
                 GET v3/acls -> 200 data.resource_name=[billing]
                 PATCH quotas {"user":"acme","values":{"producer_byte_rate":"1000"}} -> 204
@@ -134,6 +136,30 @@ struct AdministrationRouteTests {
                 GET quotas -> 200 data.user=[null,acme]; data.defaults=[[user],[]]; data.1.values~1000
                 PATCH quotas {"user":"acme","values":{"producer_byte_rate":null}} -> 204
                 GET quotas -> 200 data.user=[null]
+                """#)
+        }
+    }
+
+    @Test("a deleted user leaves no token, and a namesake gets its rights only on request")
+    func namesakes() throws {
+        try APICluster.run { api in
+            try api.allow("dora", "READ TOPIC orders")
+            try api.play(
+                #"""
+                PATCH roles?name=r {"add":["User:dora"]} -> 204
+                PUT users?name=dora {"password":"a"} -> 409 message~1 ACL and 1 role
+                PUT users?name=dora {"password":"a","inherit":true} -> 204
+                PUT users?name=dora {"password":"b"} -> 204
+                POST tokens {"owner":"User:dora"} -> 201
+                POST tokens {"owner":"User:emil"} -> 201
+                DELETE users?name=dora&mechanism=SCRAM-SHA-256 -> 204
+                GET tokens -> 200 data.count=2
+                DELETE users?name=dora -> 204
+                GET tokens -> 200 data.owner=[User:emil]
+                PUT users?name=dora {"password":"a"} -> 409
+                DELETE users?name=dora&remove_rights=true -> 204
+                DELETE users?name=dora&remove_rights=true -> 404
+                PUT users?name=dora {"password":"a"} -> 204
                 """#)
         }
     }

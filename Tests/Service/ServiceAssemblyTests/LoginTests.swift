@@ -54,7 +54,8 @@ struct LoginTests {
             }
             try api.createTopic("t")
             try api.allow("carol", "READ TOPIC t")
-            try api.play(#"PUT users?name=carol {"password":"secret","mechanisms":["SCRAM-SHA-256"]} -> 204"#)
+            try api.play(
+                #"PUT users?name=carol {"password":"secret","mechanisms":["SCRAM-SHA-256"],"inherit":true} -> 204"#)
             let sessions = [try beginSession(), try beginSession()]
             try api.expect(api.open("GET session", sessions[0]), "200 principal=User:carol")
             try api.expect(api.open("POST session", sessions[0]), "403 message~cannot be extended")

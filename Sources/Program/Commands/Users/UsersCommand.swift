@@ -42,16 +42,22 @@ enum UsersCommand {
                 "--password-file", value: "FILE", completion: .files, "A file with the password; - is standard input."),
             Self.mechanismOption,
             OptionDeclaration("--iterations", value: "COUNT", "From 4096 to 16384; default: 4096."),
+            .flag("--inherit", "Let a new user have the ACLs and roles that its name already has."),
         ] + AdminOutput.options,
         exclusive: [["--password", "--password-file"]],
         operands: [OperandDeclaration("USER", "The name, without User:.")])
 
     private static let deleteDeclaration = CommandDeclaration(
         "delete", "Delete the credentials of users.",
-        discussion:
-            "Their ACLs, roles, quotas and open connections remain. Exits with 3 if only some users were deleted.",
-        options: [Self.mechanismOption, .flag("--if-exists", "Succeed if a user does not exist.")]
-            + AdminOutput.options,
+        discussion: """
+            Their connections and delegation tokens end. On a terminal, it offers to remove their ACLs and roles. \
+            Exits with 3 if only some users were deleted.
+            """,
+        options: [
+            Self.mechanismOption, .flag("--if-exists", "Succeed if a user does not exist."),
+            .flag("--remove-rights", "Also remove their ACLs, and take them out of their roles."),
+        ] + AdminOutput.options,
+        exclusive: [["--mechanism", "--remove-rights"]],
         operands: [OperandDeclaration("USER", repeated: true, "The name, without User:.")])
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
@@ -80,6 +86,11 @@ enum UsersCommand {
         let count = try parsed.integer("--iterations", least: Int(range.lowerBound), most: Int(range.upperBound))
         let iterations = count.map(Int32.init) ?? range.lowerBound
         let password = try self.password(of: user, parsed)
+        if !parsed.has("--inherit"), let rights = try self.inheritance(of: user, parsed) {
+            throw CommandFailure(
+                "the new user '\(user)' would inherit \(rights); add --inherit, or first run "
+                    + "'apus users delete --remove-rights' for this name")
+        }
         let outcomes = try ClientSession.administer(parsed) { admin in
             try await AdminOutput.each(of: functions) { function async throws(ClientError) in
                 try await admin.setScramCredential(of: user, function, password: password, iterations: iterations)
@@ -94,10 +105,12 @@ enum UsersCommand {
 
     private static func delete(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let (functions, isLenient) = (self.functions(parsed), parsed.has("--if-exists"))
+        let removesRights = parsed.has("--remove-rights")
         let outcomes = try ClientSession.administer(parsed) { admin in
             try await AdminOutput.each(of: parsed.operands) { user async throws(ClientError) in
                 let deleted = try await admin.deleteScramCredentials(of: user, functions)
-                guard isLenient || !deleted.isEmpty else { throw self.missing(user) }
+                let hadRights = removesRights ? try await admin.removeRights(of: user) : false
+                guard isLenient || hadRights || !deleted.isEmpty else { throw self.missing(user) }
                 return deleted
             }
         }
@@ -106,7 +119,25 @@ enum UsersCommand {
         }
         let values = outcomes.map { self.json($0.subject, $0.value ?? [], $0.error) }
         AdminOutput.show(.array(values), or: lines, parsed, terminal)
+        for outcome in outcomes where !removesRights && outcome.value?.isEmpty == false {
+            try self.offerRemoval(ofRightsOf: outcome.subject, parsed, terminal)
+        }
         return AdminOutput.finish(outcomes, terminal)
+    }
+
+    private static func offerRemoval(ofRightsOf user: String, _ parsed: ParsedCommand, _ terminal: Terminal) throws {
+        guard !parsed.has("--json"), let rights = try self.inheritance(of: user, parsed) else { return }
+        guard isatty(STDIN_FILENO) == 1, terminal.showsResults else {
+            return terminal.line(
+                "The name '\(user)' keeps \(rights). To remove them, repeat this with --remove-rights.")
+        }
+        terminal.write("Also remove \(rights) of '\(user.printable)'? [y/N] ")
+        guard ["y", "yes"].contains(readLine()?.trimmed.lowercased()) else { return }
+        _ = try ClientSession.administer(parsed) { try await $0.removeRights(of: user) }
+    }
+
+    private static func inheritance(of user: String, _ parsed: ParsedCommand) throws -> String? {
+        try ClientSession.administer(parsed) { try await $0.inheritance(of: user) }
     }
 
     private static func functions(_ parsed: ParsedCommand) -> [ScramFunction] {

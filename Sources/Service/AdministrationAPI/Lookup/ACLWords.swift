@@ -40,9 +40,9 @@ enum ACLWords {
 
     /// Declares the parameters of a filter. One that is absent matches everything.
     ///
-    /// - Parameter isEmptyAbsent: whether an empty text matches everything too, as in REST v3, or only an empty text.
+    /// - Parameter deletes: refuses an empty text, which may be an unset variable. Otherwise that matches everything.
     static func filter(
-        _ r: inout RouteDeclaration, requiring required: Set<String> = [], isEmptyAbsent: Bool = true
+        _ r: inout RouteDeclaration, requiring required: Set<String> = [], deletes: Bool = false
     ) -> @Sendable (Call) -> AccessControlFilter {
         func code<Code: RawRepresentable<Int8> & CustomStringConvertible & Sendable>(
             _ name: String, _ any: Code
@@ -52,7 +52,12 @@ enum ACLWords {
         }
         let (type, pattern) = (code("resource_type", ResourceType.any), code("pattern_type", PatternType.any))
         let (operation, permission) = (code("operation", AccessOperation.any), code("permission", AccessPermission.any))
-        let text = Input<String>.string.map { $0.isEmpty && isEmptyAbsent ? nil : $0 }
+        let text: Input<String?> = Input<String>.string.map { text throws(APIError) in
+            if deletes, text.isEmpty {
+                throw APIError.invalid("is empty; leave it out to remove the ACLs with any value")
+            }
+            return text.isEmpty ? nil : text
+        }
         let name = r.query("resource_name", text, default: nil)
         let (principal, host) = (r.query("principal", text, default: nil), r.query("host", text, default: nil))
         return { call in

@@ -83,7 +83,7 @@ enum ACLRoutes {
     private static let delete = V1.route(
         .delete, "/acls", id: "deleteAcls", tag: "Access", "Remove the ACLs that match a filter."
     ) { r in
-        let filter = ACLWords.filter(&r, requiring: ["resource_type"], isEmptyAbsent: false)
+        let filter = ACLWords.filter(&r, requiring: ["resource_type"], deletes: true)
         return r.returns(ACLWords.output.data("AclList")) { call in
             try await call.admin.deleteAccessControlEntries([filter(call)])
         }

@@ -57,10 +57,15 @@ enum UserRoutes {
             "mechanisms", Self.mechanism.list(1...ScramFunction.allCases.count), default: ScramFunction.allCases,
             "Default: both.")
         let iterations = r.field("iterations", .int32(ScramUser.iterations), default: ScramUser.iterations.lowerBound)
+        let inherits = r.field(
+            "inherit", Input<Bool>.bool, default: false, "Lets a new user have the ACLs and roles of its name.")
         r.blame("name", for: .unacceptableCredential)
         // The hashing comes before the controller's check.
         r.authorize { call in try call.require(.alter, on: .cluster) }
         return r.returnsNothing { call in
+            if !call[inherits], let rights = try await call.admin.inheritance(of: call[name]) {
+                throw APIError.conflict("the new user would inherit \(rights); remove them, or set inherit")
+            }
             for function in call[functions] {
                 try await call.admin.setScramCredential(
                     of: call[name], function, password: call[password], iterations: call[iterations])
@@ -74,9 +79,15 @@ enum UserRoutes {
         let (name, function) = (
             r.query("name", Inputs.name), r.query("mechanism", optional: Self.mechanism, "Default: both.")
         )
+        let removesRights = r.query("remove_rights", Input<Bool>.bool, default: false, "Also its ACLs and roles.")
         return r.returnsNothing { call in
+            if call[removesRights], call[function] != nil {
+                throw APIError.invalid("cannot be combined with remove_rights", field: "mechanism")
+            }
             let functions = call[function].map { [$0] } ?? ScramFunction.allCases
-            guard try await !call.admin.deleteScramCredentials(of: call[name], functions).isEmpty else {
+            let deleted = try await call.admin.deleteScramCredentials(of: call[name], functions)
+            let hadRights = call[removesRights] ? try await call.admin.removeRights(of: call[name]) : false
+            guard hadRights || !deleted.isEmpty else {
                 throw APIError.notFound("the user has no such password", field: "name")
             }
         }

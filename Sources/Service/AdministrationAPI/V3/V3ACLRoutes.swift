@@ -52,7 +52,8 @@ enum V3ACLRoutes {
     private static let delete = V3.route(
         .delete, "/acls", id: "deleteKafkaAcls", tag: "ACLs", "Remove the ACLs that match a filter."
     ) { r in
-        let filter = ACLWords.filter(&r, requiring: ["resource_type", "pattern_type", "operation", "permission"])
+        let filter = ACLWords.filter(
+            &r, requiring: ["resource_type", "pattern_type", "operation", "permission"], deletes: true)
         return r.returns(Self.acl.output.data("KafkaDeletedAcls")) { call in
             let cluster = V3Location(call)
             return try await call.admin.deleteAccessControlEntries([filter(call)]).map {

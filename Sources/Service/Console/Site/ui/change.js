@@ -135,14 +135,15 @@ export const ifAllDone = (success) => (/** @type {API.PartitionOutcomeList} */ {
   throw new ApiError(409, `${failed.length} of ${data.length} partitions failed. ${topic}-${partition}: ${error}`);
 };
 
-/** The dialog that deletes an item by its name. @param {string} noun @param {string} path @param {string} text */
-export const deletion = (noun, path, text) => (/** @type {string} */ name) =>
+/** The dialog that deletes an item by its name. @param {string} noun @param {string} path @param {string} text @param {Field[]} [fields] */
+export const deletion = (noun, path, text, fields) => (/** @type {string} */ name) =>
   change({
     title: `Delete ${shown(name)}`,
     text,
+    fields,
     submit: `Delete ${noun}`,
     destructive: true,
-    call: () => ({ method: "DELETE", path, query: { name } }),
+    call: (values) => ({ method: "DELETE", path, query: { name, ...values } }),
     done: () => `Deleted the ${noun} ${name}.`,
   });
 

@@ -8,33 +8,31 @@ import { actionsColumn, column, listTab, minor, pageQuery, wideColumn } from "..
 import { addButton, badge, iconButton, link, name } from "../../ui/widgets.js";
 import { grantAccess, presetCall, presetFields } from "./presets.js";
 
-const MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"];
-
 /** Adds a user, or changes the password of one. @param {string} [user] */
 export function setPassword(user) {
   change({
-    title: user === undefined ? "Add a user" : `Change the password of ${name(user)}`,
-    text: user === undefined
-      ? "If the name exists, its password is replaced."
-      : "The user's logins to the console end.",
+    title: user ? `Change the password of ${name(user)}` : "Add a user",
+    text: user ? "The user's logins to the console end." : "If the name exists, its password is replaced.",
     fields: [
-      { name: "name", label: "Name", required: true, when: () => user === undefined },
+      { name: "name", label: "Name", required: true, when: () => !user },
       { name: "password", label: "Password", type: "password", required: true },
-      ...user === undefined ? presetFields(true) : [],
+      { name: "inherit", label: "Inherit this name's rights", type: "checkbox", when: () => !user },
+      ...user ? [] : presetFields(true),
     ],
-    submit: user === undefined ? "Add user" : "Change password",
-    // Both mechanisms, so that no old password stays valid for one of them.
+    submit: user ? "Change password" : "Add user",
     call: (values) => [{
       method: "PUT",
       path: "users",
       query: { name: user ?? values.name },
-      body: { password: values.password, mechanisms: MECHANISMS },
+      body: { password: values.password, inherit: !!values.inherit },
     }, ...values.role ? [presetCall(`User:${values.name}`, values)] : []],
     done: (_, values) => `Set the password of ${user ?? values.name}${values.role ? ", and granted access" : ""}.`,
   });
 }
 
-const deleteUser = deletion("user", "users", "The password stops working. The user's ACLs, roles and quotas remain.");
+const deleteUser = deletion("user", "users", "Its logins and tokens end.", [
+  { name: "remove_rights", label: "ACLs and roles", options: [["false", "Keep"], ["true", "Remove"]] },
+]);
 
 /** @type {Column<API.User>[]} */
 const columns = [
