@@ -119,6 +119,29 @@ def test_the_overview_has_state_lag_cause_and_bounds(cluster, gateway):
     assert (found["cause"], found["lag"]) == ("java.sql.SQLException", None)
 
 
+@pytest.mark.parametrize("topics", [{"topics": "cards, coupons"}, {"topics": "", "topics.regex": "c.*"}], ids=["list", "pattern"])
+def test_only_readers_of_the_records_see_a_message_that_can_quote_them(cluster, gateway, topics):
+    def is_quoted():
+        responses = [gateway("GET", path, user=alice) for path in (f"{DB}/status", f"{DB}/tasks/0/status", "connectors?expand=status")]
+        [found] = {"4111" in json.dumps(response) for response in [*responses, gateway.overview(alice)]}
+        return found
+
+    def grant(topic):
+        gateway.api("POST", "acls", {"acls": [{"principal": "User:alice", "operation": "READ", "resource_type": "TOPIC", "resource_name": topic}]})
+
+    alice = Client(cluster, "alice")
+    gateway.worker.configs["db"] |= topics
+    gateway.worker.traces["db"] = TRACE.format("card 4111")
+    grant("cards")
+    for right in ("DESCRIBE", "DESCRIBE_CONFIGS"):
+        gateway.allow_alice(right)
+    wait_until(lambda: gateway("GET", DB, user=alice)[0] == 200, 10, "the ACLs hold")
+    assert not is_quoted()
+    grant("coupons" if topics["topics"] else "*")
+    assert is_quoted()
+    gateway.api("DELETE", "acls", resource_type="TOPIC", principal="User:alice")
+
+
 def test_a_config_that_comes_back_restarts_nothing_and_its_secret_follows_no_other_host(gateway):
     assert gateway("GET", f"{DB}/config") == (200, SHOWN)
     assert [gateway("PUT", f"{DB}/config", config)[0] for config in (SHOWN, CONFIG)] == [200, 200]

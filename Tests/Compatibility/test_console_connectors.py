@@ -109,8 +109,9 @@ def test_each_right_adds_its_actions(api, worker, console):
         console.main.get_by_role("link", name="db", exact=True).click()
         console.sees("on shop", "SQLException")
         expect(console.main.locator("button")).to_have_text(actions)
-        for text in ("the table is locked", "connector.class"):
-            assert (text in console.main.inner_text()) == ("Show traces" in actions), (right, text)
+        assert ("connector.class" in console.main.inner_text()) == ("Show traces" in actions), right
+        # Alice may not read the sink's topic.
+        assert "the table is locked" not in console.main.inner_text(), right
         console.open("connectors")
         expect(console.main.get_by_role("button", name="Create connector")).to_have_count(int("Edit" in actions))
 

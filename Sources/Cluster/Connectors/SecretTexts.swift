@@ -13,7 +13,10 @@ struct SecretTexts: Sendable {
     private static let secretWords = [
         "secret", "passw", "passphrase", "pwd", "jaas", "token", "credential", "privatekey", "apikey", "accesskey",
         "accountkey", "saskey", "keyfile", "keystorekey", "userinfo", "authorization", "signature",
+        "cookie", "bearer", "sessionid",
     ]
+    /// Words that mean a secret only at the end of a name, unlike in `key.converter`.
+    private static let secretEnds: [Substring] = ["pass", "key", "auth"]
     /// The ends of names that only say where a secret comes from.
     private static let plainEnds = [
         "credentialssource", "credentialsprovider", "providerclass", "tokenurl", "tokenuri", "tokenendpoint",
@@ -65,7 +68,8 @@ struct SecretTexts: Sendable {
         let words = name.lowercased().split(whereSeparator: { !$0.isLetter })
         let letters: String = words.joined()
         if Self.plainEnds.contains(where: { letters.hasSuffix($0) }) { return false }
-        return words.last == "pass" || letters == "sig" || Self.secretWords.contains { letters.contains($0) }
+        if let last = words.last, Self.secretEnds.contains(last) { return true }
+        return letters == "sig" || Self.secretWords.contains { letters.contains($0) }
     }
 
     /// The value without its parts of the form `${provider:key}`. Source: KIP-297.
@@ -95,6 +99,7 @@ struct SecretTexts: Sendable {
                 found.append(password.prefix(while: { $0 != UInt8(ascii: "@") }))
             }
         }
+        found += Self.privateParts(ofURLsIn: value)
         var rest = Array(value.utf8)[...]
         while let sign = rest.firstIndex(where: { "=:".utf8.contains($0) }) {
             let name = rest[..<sign].split(whereSeparator: { " ?&;,".utf8.contains($0) }).last ?? []
@@ -111,6 +116,25 @@ struct SecretTexts: Sendable {
             rest = rest.dropFirst(password.count)
         }
         return found.filter { !$0.isEmpty }.map { Self.text($0) }
+    }
+
+    /// The user parts of all URLs, and what follows the host in those of the web. No rule can tell a token there from a name.
+    private static func privateParts(ofURLsIn value: String) -> [ArraySlice<UInt8>] {
+        var found: [ArraySlice<UInt8>] = []
+        let parts = value.split(separator: "://", omittingEmptySubsequences: false)
+        for (before, after) in zip(parts, parts.dropFirst()) {
+            let url = Array(after.utf8).prefix(while: { $0 > 0x20 && !"\"',".utf8.contains($0) })
+            let authority = url.prefix(while: { !"/?#".utf8.contains($0) })
+            let user = authority[..<(authority.lastIndex(of: UInt8(ascii: "@")) ?? 0)]
+            // Before a colon and a password or its reference, the user is only a name.
+            if !user.contains(UInt8(ascii: ":")) { found.append(user) }
+            let scheme = before.lowercased()
+            guard ["http", "https", "ws", "wss"].contains(where: { scheme.hasSuffix($0) }) else { continue }
+            let rest = url.dropFirst(authority.count)
+            let words = rest.split(whereSeparator: { "/?#&=".utf8.contains($0) })
+            if !words.isEmpty { found += [rest] + words.filter { $0.count >= Self.wordBytesMin } }
+        }
+        return found
     }
 
     private static func text(_ bytes: ArraySlice<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }

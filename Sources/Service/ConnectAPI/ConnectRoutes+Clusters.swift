@@ -177,7 +177,8 @@ extension ConnectRoutes {
         for connector in connectors {
             let entry = entries[connector.name]
             let config = entry?["info"]?["config"]
-            let status = try await session.shown(status: entry?["status"] ?? .null, of: connector.name, config: config)
+            let status = try await session.shown(
+                status: entry?["status"] ?? .null, of: connector.name, connector: entry?["info"])
             var causes: [Int64: String] = [:]
             for task in status["tasks"]?.array ?? [] {
                 if let id = task["id"]?.integer { causes[id] = cause(of: task) }
@@ -217,7 +218,9 @@ extension ConnectRoutes {
         o.field("type", .string, "sink, source or unknown.") { $0.type }
         o.field("class", .string.orNull) { $0.plugin }
         o.field("state", .string, "Of the connector together with its tasks.") { $0.connector.state.rawValue }
-        o.field("cause", .string.orNull, "Without DescribeConfigs, only the class of the exception.") { $0.cause }
+        o.field(
+            "cause", .string.orNull, "Without DescribeConfigs and Read on its topics, only the class of the exception."
+        ) { $0.cause }
         o.field("group", .string.orNull) { $0.connector.group }
         o.field("lag", .int64.orNull, "In records. It needs Describe on the sink's group and topics.") {
             $0.lag?.records

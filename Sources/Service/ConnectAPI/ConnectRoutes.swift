@@ -79,8 +79,7 @@ package struct ConnectRoutes: Sendable {
                 for (name, entry) in entries.sorted(by: { $0.key < $1.key }) {
                     var shown: [String: JSONValue] = [:]
                     if let status = entry["status"] {
-                        let config = entry["info"]?["config"]
-                        shown["status"] = try await session.shown(status: status, of: name, config: config)
+                        shown["status"] = try await session.shown(status: status, of: name, connector: entry["info"])
                     }
                     if parts.contains("info"), let connector = entry["info"] {
                         shown["info"] = try await session.shown(connector: connector, named: name)

@@ -40,8 +40,6 @@ final class ConnectSession {
         self.inspector = inspector
     }
 
-    var maySeeConfigs: Bool { self.call.allows(.describeConfigs, on: .group, self.cluster.group) }
-
     /// Whether a name stays one segment of a path, also when a worker decodes it and forwards the request.
     static func isSegment(_ name: String) -> Bool {
         name == name.trimmed && name.contains(where: { $0 != "." })
@@ -84,7 +82,7 @@ final class ConnectSession {
         guard !response.isSuccess else { return response }
         // No plugin has run for these, so their messages quote no config.
         guard let name, response.status != 404, response.status != 409 else { throw Self.refusal(response) { $0 } }
-        guard self.maySeeConfigs, let secrets = try await self.secrets(ofConnector: name) else {
+        guard let secrets = try await self.secretsForMessages(of: name) else {
             throw Self.refusal(response) { _ in "the worker refuses the request; see its log" }
         }
         throw Self.refusal(response) { secrets.shown(message: $0) }
@@ -140,21 +138,15 @@ final class ConnectSession {
         return connector.changing("config") { _ in config }
     }
 
-    /// The status of a connector or a task. Without DescribeConfigs, a trace is only the class of its cause.
+    /// The status of a connector or a task. A message can quote configs and records, so without the right to read both, a
+    /// trace is only the class of its cause.
     ///
-    /// - Parameter config: nil to read it if there is a trace.
-    func shown(status: JSONValue, of name: String, config: JSONValue? = nil) async throws -> JSONValue {
+    /// - Parameter connector: the response of `GET /connectors/NAME`; nil to read it if there is a trace.
+    func shown(status: JSONValue, of name: String, connector: JSONValue? = nil) async throws -> JSONValue {
         let tasks: [JSONValue] = status["tasks"]?.array ?? []
         let hasOwnTrace = status["trace"] != nil || status["connector"]?["trace"] != nil
         guard hasOwnTrace || tasks.contains(where: { $0["trace"] != nil }) else { return status }
-        let secrets: ConnectorSecrets?
-        if !self.maySeeConfigs {
-            secrets = nil
-        } else if let config {
-            secrets = try await self.secrets(of: config)
-        } else {
-            secrets = try await self.secrets(ofConnector: name)
-        }
+        let secrets = try await self.secretsForMessages(of: name, connector: connector)
         return try await self.call.compute { () -> JSONValue in
             func shown(_ part: JSONValue) -> JSONValue {
                 guard let trace = part["trace"]?.string else { return part }
@@ -163,6 +155,25 @@ final class ConnectSession {
             }
             return shown(status).changing("connector", shown).changing(each: "tasks", shown)
         }
+    }
+
+    /// Nil if the caller must not see the messages of a connector, or if there is no such connector.
+    private func secretsForMessages(of name: String, connector: JSONValue? = nil) async throws -> ConnectorSecrets? {
+        guard self.call.allows(.describeConfigs, on: .group, self.cluster.group) else { return nil }
+        var connector = connector
+        if connector == nil { connector = try await self.connector(named: name) }
+        guard let connector, self.mayReadRecords(of: connector) else { return nil }
+        return try await self.secrets(of: connector["config"])
+    }
+
+    private func mayReadRecords(of connector: JSONValue) -> Bool {
+        var topics: [String] = ConfigValue.entries(connector["config"]?["topics"]?.string)
+        if connector["type"]?.string != "sink" || topics.isEmpty {
+            // Its topics are unknown. A user who may change it could send its records anywhere.
+            if self.call.allows(.alterConfigs, on: .group, self.cluster.group) { return true }
+            topics = [AccessControlEntry.wildcard] + self.call.node.image.topicIDs.keys
+        }
+        return topics.allSatisfy { self.call.allows(.read, on: .topic, $0) }
     }
 
     // MARK: Changes

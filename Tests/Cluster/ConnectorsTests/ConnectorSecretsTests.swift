@@ -28,6 +28,9 @@ struct ConnectorSecretsTests {
             "dsn": "Server=h;Pwd={hunter2}",
             "headers": "Authorization: Bearer hunter2", "json": #"{"a": 1, "private_key": "hunter2"}"#,
             "pin": "first\nhunter2", "oauth2.token.url": "https://h/t?client_secret=hunter2",
+            "url": "https://hooks.example/services/T0/hunter2", "url": "https://h?k=hunter2", "dsn": "x://hunter2@h/1",
+            "http.cookie": "hunter2", "headers": "Cookie: hunter2", "s3.sse.key": "hunter2",
+            "headers": "Accept: a, X-Auth: hunter2",
         ]
         for (key, value) in cases {
             let secrets = self.secrets([key: value])
@@ -41,9 +44,9 @@ struct ConnectorSecretsTests {
     func shown() {
         let secrets = self.secrets([
             "pin": "${dir:/secrets:pin}", "url": "x://u:${dir:/s:password}@h", "table": "${topic}", "password": "",
-            "server": "https://token.example:8443/a", "key.converter": "a.Converter",
+            "server": "https://token.example:8443/,https://b", "key.converter": "a.Converter",
             "basic.auth.credentials.source": "USER_INFO", "s3.credentials.provider.class": "a.B",
-            "oauth2.token.url": "https://h/t",
+            "oauth2.token.url": "https://h", "connection.url": "jdbc:x://h:1/shop?user=u",
         ])
         #expect(secrets.shown == secrets.config)
         #expect(secrets.referring == ["pin", "url"])
