@@ -183,6 +183,17 @@ def test_a_password_that_another_tool_has_changed_is_drift(files):
     assert files.steps() == []
 
 
+def test_a_right_that_the_files_lack_is_drift_until_it_is_pruned(files):
+    files.write("{kind: User, name: NAME, password: {file: password}}")
+    files.run()
+    for side, topic in [("allow", "granted"), ("deny", "denied")]:
+        files.shell.run(f"acls add --{side}-principal User:{files.name} --operation Read --topic {topic}")
+    assert "topic granted is not in the files" in files.run("--check", code=4).stdout
+    assert files.steps("--prune", "--yes") == ["delete ACL"]
+    files.run("--check")
+    assert "denied" in files.shell.run(f"acls list --principal User:{files.name}").stdout
+
+
 def test_only_who_may_set_passwords_may_compare_them(apus, tmp_path):
     with mirroring_broker(apus, tmp_path / "node", lambda port: [AUTHORIZER[0], "allow.everyone.if.no.acl.found=true"]) as broker:
         files = Files(broker, tmp_path)

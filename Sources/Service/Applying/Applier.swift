@@ -14,7 +14,7 @@ package struct Applier: Sendable {
         self.options = options
     }
 
-    /// Compares the cluster with the resources. It only reads, and only the kinds that the set has.
+    /// Compares the cluster with the resources. It only reads, and only the kinds that the set has, and the rights of its users.
     package func plan() async throws -> ApplyPlan {
         var reader = ClusterReader(admin: self.admin)
         // The facts come first: the other order would take what another run has just created for deleted.
@@ -31,6 +31,14 @@ package struct Applier: Sendable {
                 let hasFormer = former.contains { $0.kind == kind }
                 let hint = hasFormer ? "; set '\(self.options.set)' has more than these files, so check --set" : ""
                 throw ApplyError("cannot read the kind \(kind.rawValue) from the cluster: \(error)\(hint)")
+            }
+        }
+        let kinds = Set(all.map(\.key.kind))
+        if !kinds.isDisjoint(with: [.user, .role, .acl]) {
+            do {
+                for kind in [ResourceKind.acl, .role] where !kinds.contains(kind) { try await reader.read(kind, nil) }
+            } catch let error as ClientError where error.code == .refused(.securityDisabled) {
+                // Without an authorizer, there are no rights to compare.
             }
         }
         if reader.state.resources.keys.contains(where: { $0.kind == .topic || $0.kind == .mirror }) {

@@ -78,6 +78,8 @@ package struct ApplyPlan: Sendable {
     /// The differences that no step can remove. A plan with problems is not executed.
     package private(set) var problems: [String] = []
     package private(set) var notes: [String] = []
+    /// The rights that the cluster has beyond the files, and that no step removes.
+    package private(set) var surplus: [String] = []
     /// The changes of facts that precede the steps.
     package private(set) var recorded: [SetFact] = []
     package private(set) var withdrawn: [SetFact] = []
@@ -103,14 +105,52 @@ package struct ApplyPlan: Sendable {
                 "cannot read \(record.place); use the version of apus that wrote it, or write a tombstone for its key")
         }
         for resource in resources { self.declare(resource) }
-        for key in known.subtracting(declared).sorted() { self.release(key) }
-        let deletions = self.steps.filter { $0.action == .delete }
+        let former = known.subtracting(declared).sorted()
+        for key in former where key.kind != .acl { self.release(key) }
+        let revoked = self.revokeSurplus(resources, declared: declared)
+        for key in former where key.kind == .acl { self.release(key, isRevoked: revoked.contains(key)) }
+        let deletions = self.steps.filter { $0.action == .delete }.sorted { $0.key < $1.key }
+        self.steps = self.steps.filter { $0.action != .delete } + deletions
         precondition(deletions.allSatisfy { !declared.contains($0.key) }, "a declared resource must stay")
-        if !deletions.isEmpty, known.isDisjoint(with: declared), !options.prunesAll {
+        if deletions.contains(where: { known.contains($0.key) }), known.isDisjoint(with: declared), !options.prunesAll {
             self.problems.append(
                 "the files have no resource of set '\(options.set)'; check the folder and --set, or use --prune-all")
         }
         self.checkRoles(resources, declared: declared, known: known)
+    }
+
+    /// Takes from the declared and the pruned users what no set grants them. Returns the keys of those ACLs.
+    private mutating func revokeSurplus(_ resources: [Resource], declared: Set<ResourceKey>) -> Set<ResourceKey> {
+        let pruned = self.steps.filter { $0.action == .delete }.map(\.resource)
+        let users = Set((resources + pruned).filter(\.isManaged).compactMap(\.declaredUser))
+        let created = Set(self.steps.filter { $0.action == .create }.compactMap(\.resource.declaredUser))
+        let settled = declared.union(pruned.map(\.key))
+        var revoked: Set<ResourceKey> = []
+        for (key, old) in self.state.resources.sorted(by: { $0.key < $1.key }) where !settled.contains(key) {
+            let holders = self.state.holders(of: old).filter(users.contains)
+            guard !holders.isEmpty, self.otherSet(declaring: key) == nil,
+                !self.state.unknownRecords.contains(where: { $0.mayConcern(key) })
+            else { continue }
+            let right = key.kind == .acl ? "\(key)" : "\(key) of \(holders.map(\.description).joined(separator: ", "))"
+            if key.kind == .acl { revoked.insert(key) }
+            if self.state.denies(old) {
+                self.surplus.append(
+                    "\(right) is not in the files, and has a denial; use 'apus roles remove', or declare it")
+            } else if !self.options.prunes, !self.options.prunesAll {
+                self.surplus.append("\(right) is not in the files; --prune removes it")
+            } else {
+                var step = ApplyStep(action: key.kind == .acl ? .delete : .update, resource: old, old: old)
+                step.removedMembers = key.kind == .acl ? [] : holders
+                step.details = step.removedMembers.map { "remove \($0)" }
+                step.losses = ["no set grants this right, so it is taken away"]
+                self.steps.append(step)
+                continue
+            }
+            for user in holders where created.contains(user) {
+                self.problems.append("the new \(user) would inherit \(key); declare or remove that")
+            }
+        }
+        return revoked
     }
 
     /// Refuses a plan that gives the members of a role more permissions than the files show, or locks others out.
@@ -196,7 +236,9 @@ package struct ApplyPlan: Sendable {
     }
 
     /// Handles a resource that is no longer in the files.
-    private mutating func release(_ key: ResourceKey) {
+    ///
+    /// - Parameter isRevoked: whether `revokeSurplus` has handled it.
+    private mutating func release(_ key: ResourceKey, isRevoked: Bool = false) {
         let own = self.facts[key, default: []].filter { $0.set == self.options.set }
         guard let old = self.state.resources[key] else {
             if self.state.unseenConnectors.contains(key) {
@@ -209,7 +251,9 @@ package struct ApplyPlan: Sendable {
             return
         }
         self.withdrawn += own.filter { $0.verb == .declares }
-        guard self.settleOwnership(of: old) else {
+        let isOwn = self.settleOwnership(of: old)
+        if isRevoked { return }
+        guard isOwn else {
             if own.contains(where: { $0.verb == .declares }) {
                 self.notes.append("\(key) is not in the files, and stays: this set is not known to have created it")
             }
@@ -221,6 +265,8 @@ package struct ApplyPlan: Sendable {
             self.notes.append("\(key) is not in the files, and stays: its last file said to keep it")
         } else if TopicRules.isProtected(old) {
             self.notes.append("\(key) is not in the files, and stays: it is protected against deletion")
+        } else if self.state.denies(old) {
+            self.notes.append("\(key) is not in the files, and stays: pruning lifts no denial")
         } else if self.state.copies[key] != nil {
             self.notes.append("\(key) is not in the files, and stays: a mirror manages it")
         } else if let record = self.state.unknownRecords.first(where: { $0.mayConcern(key) }) {
@@ -235,6 +281,8 @@ package struct ApplyPlan: Sendable {
                 losses.append("its table is deleted")
             }
             self.steps.append(ApplyStep(action: .delete, resource: old, old: old, losses: losses))
+        } else if !self.state.holders(of: old).isEmpty {
+            self.surplus.append("\(key) is not in the files; --prune removes it")
         } else {
             self.notes.append("\(key) is not in the files; --prune deletes it")
         }

@@ -11,6 +11,8 @@ package struct Resource: Hashable, Sendable {
     /// The other configs of a connector: from variables and files, or hidden by the broker. Nil is an unknown value.
     package var secrets: [String: Password?] = [:]
     package var acl: AccessControlEntry?
+    /// Whether the ACL is a rule of a KafkaUser, which declares its principal even without a password.
+    package var declaresPrincipal = false
     /// The ACLs for which the preset of a role stands.
     var presetACLs: [ResourceKey] = []
     package var password: Password?

@@ -57,6 +57,7 @@ package struct ResourceFiles {
                     resource.origin = "\(self.file):\(node.line)"
                     resource.isManaged = node["managed"]?.scalar?.lowercased() != "false"
                     resource.isKept = !resource.isManaged || node["keep"]?.scalar?.lowercased() == "true"
+                    resource.declaresPrincipal = resource.acl != nil && document["apiVersion"] != nil
                     if let first = self.origins[resource.key] {
                         if resource.acl != nil { continue }
                         throw YAMLError(line: node.line, "\(resource.key) is already declared at \(first)")

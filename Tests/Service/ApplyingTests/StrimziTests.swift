@@ -20,7 +20,10 @@ struct StrimziTests {
         for files in both {
             #expect(files.errors.isEmpty, "\(files.errors)")
             var resources = files.resources
-            for index in resources.indices { resources[index].origin = "" }
+            for index in resources.indices {
+                resources[index].origin = ""
+                resources[index].declaresPrincipal = false
+            }
             lists.append(resources)
         }
         #expect(lists[0] == lists[1])

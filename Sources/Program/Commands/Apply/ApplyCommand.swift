@@ -15,7 +15,7 @@ enum ApplyCommand {
             "--set", value: "NAME", "The name under which the cluster knows these files; default: default."),
         .flag("--dry-run", "Only show the plan, and what the cluster would refuse."),
         .flag("--check", "Only show the plan, and exit with 4 if the cluster differs."),
-        .flag("--prune", "Delete what this set has created and no longer has. Needs --set."),
+        .flag("--prune", "Delete what this set has created and no longer has, and surplus rights. Needs --set."),
         .flag("--prune-all", "Like --prune, even if the files are empty or have nothing of the set."),
         .flag("--yes", "Confirm deletions, and changes that can lose records."),
         .flag("--adopt", "Take what an interrupted run may have created as created by this set."),
@@ -49,7 +49,7 @@ enum ApplyCommand {
             return (plan, plan.problems + refusals)
         }
         self.show(plan, problems, parsed, terminal)
-        if parsed.has("--check") { return plan.steps.isEmpty && problems.isEmpty ? 0 : self.driftStatus }
+        if parsed.has("--check") { return self.matches(plan, problems) ? 0 : self.driftStatus }
         guard problems.isEmpty else { throw CommandFailure("nothing was changed") }
         if parsed.has("--dry-run") { return 0 }
         if plan.steps.contains(where: { !$0.losses.isEmpty }), !parsed.has("--yes") {
@@ -67,6 +67,10 @@ enum ApplyCommand {
             terminal.line("Made \(AdminOutput.counted(plan.steps.count, "change")).")
         }
         return 0
+    }
+
+    private static func matches(_ plan: ApplyPlan, _ problems: [String]) -> Bool {
+        plan.steps.isEmpty && plan.surplus.isEmpty && problems.isEmpty
     }
 
     private static func choices(_ parsed: ParsedCommand) throws -> ApplyOptions {
@@ -134,12 +138,16 @@ enum ApplyCommand {
                     "name": .string(step.key.name), "details": list(step.details), "losses": list(step.losses),
                 ]))
         }
+        lines += plan.surplus.map { "Surplus: \($0)." }
         lines += plan.notes.map { "Note: \($0)." }
         let lossCount = plan.steps.count { !$0.losses.isEmpty }
         let summary = "The plan has \(AdminOutput.counted(steps.count, "change")), \(lossCount) with a loss."
-        lines.append(steps.isEmpty && problems.isEmpty ? "The cluster matches the files." : summary)
+        lines.append(self.matches(plan, problems) ? "The cluster matches the files." : summary)
         AdminOutput.show(
-            .object(["steps": .array(steps), "notes": list(plan.notes), "problems": list(problems)]), or: lines, parsed,
+            .object([
+                "steps": .array(steps), "surplus": list(plan.surplus), "notes": list(plan.notes),
+                "problems": list(problems),
+            ]), or: lines, parsed,
             terminal)
         for problem in problems { terminal.complain(problem) }
     }
