@@ -24,18 +24,21 @@ package final class MonitoringServer: Sendable {
     /// Listens on `address` and starts to serve requests.
     ///
     /// - Parameters:
+    ///   - names: who sees the names of topics and groups.
     ///   - exporter: collects the series of kafka_exporter, or returns nil if it cannot now. It may block.
     ///   - readiness: returns whether the node has caught up with the cluster; nil if that is its health.
     ///   - health: returns the health of the node. Both are called on the server's thread and must not block.
     /// - Throws: `MonitoringServerError`.
     package init(
         _ address: HTTPListenerAddress, registry: MetricRegistry, logger: Logger = .disabled,
+        names: NameAccess = NameAccess(),
         exporter: (@Sendable () -> MetricRegistry?)? = nil,
         readiness: (@Sendable () -> HealthReport)? = nil, health: @escaping @Sendable () -> HealthReport
     ) throws(MonitoringServerError) {
         let network = try Self.startThreads(readerCount: exporter == nil ? 1 : 2)
         let handler = MonitoringHandler(
-            registry: registry, exporter: exporter, reader: network.blocking, logger: logger, health: health,
+            registry: registry, names: names, exporter: exporter, reader: network.blocking, logger: logger,
+            health: health,
             readiness: readiness ?? health
         )
         do {

@@ -30,11 +30,18 @@ struct MonitoringServerTests {
         try self.exchange(port: server.address.port, request)
     }
 
-    private static func exchange(port: UInt16, _ request: String) throws -> String {
+    private static func exchange(port: UInt16, _ request: String, from source: String = "127.0.0.1") throws -> String {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(descriptor) }
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
+        address.sin_addr.s_addr = inet_addr(source)
+        let bound = withUnsafePointer(to: &address) { pointer in
+            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                bind(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
+            }
+        }
+        try #require(bound == 0)
         address.sin_port = port.bigEndian
         address.sin_addr.s_addr = inet_addr("127.0.0.1")
         let connected = withUnsafePointer(to: &address) { pointer in
@@ -72,6 +79,40 @@ struct MonitoringServerTests {
             let open = try Self.get(server, "/metrics", accept: "application/openmetrics-text;version=1.0.0,*/*;q=0.1")
             #expect(open.contains("Content-Type: application/openmetrics-text; version=1.0.0; charset=utf-8\r\n"))
             #expect(open.hasSuffix("# EOF\n"))
+        }
+    }
+
+    @Test(
+        "other machines see names and reasons only on a node without ACLs, logins and a token",
+        arguments: [
+            "", "authorizer.class.name=\(AuthorizerConfiguration.className)", "apus.http.token=t",
+            "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT\ninter.broker.listener.name=PLAINTEXT",
+        ])
+    func names(line: String) throws {
+        let file = """
+            process.roles=broker,controller
+            node.id=1
+            controller.quorum.voters=1@localhost:2
+            controller.listener.names=CONTROLLER
+            listeners=PLAINTEXT://localhost:1,CONTROLLER://localhost:2
+            \(line)
+            """
+        let names = NameAccess(try BrokerConfiguration(properties: try PropertyFile.parse(file, file: "f")))
+        let registry = MetricRegistry()
+        registry.counter("apus_requests_total", "Requests.", ["api": "Fetch", "topic": "salaries"]).increment()
+        registry.gauges("apus_lag", "Lag.") { [(labels: ["unlisted": "salaries"], value: 1)] }
+        let server = try MonitoringServer(
+            HTTPListenerAddress(host: "127.0.0.1", port: 0), registry: registry, names: names
+        ) {
+            HealthReport(isHealthy: false, facts: ["node": .integer(1), "reason": .string("salaries-0 lags")])
+        }
+        defer { server.stop() }
+        for path in ["/metrics", "/health", "/ready"] {
+            let request = "GET \(path) HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
+            let shown: [Bool] = try ["127.0.0.1", "127.0.0.2"].map {
+                try Self.exchange(port: server.address.port, request, from: $0).contains("salaries")
+            }
+            #expect(shown == [true, line.isEmpty], "\(path)")
         }
     }
 

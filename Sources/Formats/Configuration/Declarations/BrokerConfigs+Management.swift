@@ -6,6 +6,10 @@ extension BrokerConfigs {
             "The addresses that serve the management API and the console over HTTP, as NAME://host:port. Each has the "
                 + "TLS and the logins of the broker's listener NAME."),
         ConfigKey(
+            "apus.http.token", .password, nil, .medium,
+            "The bearer token with which other machines see the names of topics, groups and clients at "
+                + "apus.http.listener. A node without this token, SASL and ACLs shows them to everyone."),
+        ConfigKey(
             "apus.schema.registry.enable", .boolean, "false", .medium,
             "Whether this broker serves the schema registry, which is stored in the topic __apus_schemas. Set it on all brokers."
         ),

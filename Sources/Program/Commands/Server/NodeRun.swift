@@ -21,7 +21,8 @@ enum NodeRun {
         ProcessMetrics.register(in: node.metrics)
         let monitoring = try configuration.httpListener.map { address in
             try MonitoringServer(
-                address, registry: node.metrics, logger: logs.logger("http"), exporter: node.exporter,
+                address, registry: node.metrics, logger: logs.logger("http"), names: NameAccess(configuration),
+                exporter: node.exporter,
                 readiness: { Self.report(node.health, problem: node.status.readinessProblem) },
                 health: { Self.health(of: node) })
         }

@@ -15,22 +15,26 @@ package enum MetricText {
         }
     }
 
-    /// All metrics of `registry`, sorted by name and labels.
-    package static func render(_ registry: MetricRegistry, as format: Format) -> String {
+    /// The metrics of `registry`, sorted by name and labels.
+    ///
+    /// - Parameter isShown: selects the series.
+    package static func render(
+        _ registry: MetricRegistry, as format: Format, where isShown: (MetricLabels) -> Bool = { _ in true }
+    ) -> String {
         var text = ""
         for (name, family) in registry.families where !family.series.isEmpty {
             let isOpenCounter = format == .openMetrics && family.type == "counter"
             let familyName = isOpenCounter ? String(name.dropLast("_total".count)) : name
             text += "# HELP \(familyName) \(Self.escaped(family.help))\n# TYPE \(familyName) \(family.type)\n"
             let series = family.series.map { (labels: $0.key, rendered: $0.key.rendered(), metric: $0.value) }
-            for (labels, rendered, metric) in series.sorted(by: { $0.rendered < $1.rendered }) {
+            for (labels, rendered, metric) in series.sorted(by: { $0.rendered < $1.rendered }) where isShown(labels) {
                 switch metric {
                 case .counter(let counter): text += "\(name)\(rendered) \(counter.value)\n"
                 case .gauge(let gauge): text += "\(name)\(rendered) \(gauge.value)\n"
                 case .computedGauge(let value), .computedCounter(let value):
                     text += "\(name)\(rendered) \(Self.number(value()))\n"
                 case .computedGauges(let samples), .computedCounters(let samples):
-                    for sample in samples() {
+                    for sample in samples() where isShown(sample.labels) {
                         text += "\(name)\(sample.labels.rendered()) \(Self.number(sample.value))\n"
                     }
                 case .histogram(let histogram): Self.append(histogram.snapshot, name: name, labels: labels, to: &text)
