@@ -108,7 +108,11 @@ struct DeploymentFilesTests {
         #expect(plain.allDirectories == ["/var/lib/kafka/data"] && plain.warnings == [])
         let named = try BrokerConfiguration(
             properties: try self.properties(["KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://a:1"]))
-        #expect(named.listeners.listeners.map(\.description) == ["PLAINTEXT://0.0.0.0:1", "CONTROLLER://:9093"])
+        #expect(
+            named.listeners.listeners.map(\.description) == ["PLAINTEXT://0.0.0.0:1", "CONTROLLER://localhost:9093"])
+        #expect(plain.listeners.listeners.map(\.description) == ["PLAINTEXT://:9092", "CONTROLLER://localhost:9093"])
+        let both = try self.properties(["KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://a:1,CONTROLLER://a:9093"])
+        #expect(both["listeners"]?.value == "PLAINTEXT://0.0.0.0:1,CONTROLLER://localhost:9093")
         #expect(try self.properties(["KAFKA_ZOOKEEPER_CONNECT": "zk"])["process.roles"] == nil)
     }
 }

@@ -28,10 +28,10 @@ package struct ImageEnvironment: Sendable {
         ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
     ]
 
-    /// A cluster of one node.
+    /// A cluster of one node. Its controller asks for no login, and only its own broker needs it.
     private static let singleNode: KeyValuePairs = [
         "process.roles": "broker,controller", "node.id": "1", "controller.quorum.voters": "1@localhost:9093",
-        "controller.listener.names": "CONTROLLER", "listeners": "PLAINTEXT://:9092,CONTROLLER://:9093",
+        "controller.listener.names": "CONTROLLER", "listeners": "PLAINTEXT://:9092,CONTROLLER://localhost:9093",
         "advertised.listeners": "PLAINTEXT://localhost:9092",
     ]
 
@@ -104,12 +104,15 @@ package struct ImageEnvironment: Sendable {
             defaults += Self.singleNode.filter { $0.key != "advertised.listeners" || properties["listeners"] == nil }
         }
         if let advertised = properties["advertised.listeners"] {
-            let bound = ConfigValue.entries(advertised.value).map { entry in
-                ListenerEndpoint(entry).map { "\($0.name)://0.0.0.0:\($0.port)" } ?? entry
+            var bound = ConfigValue.entries(advertised.value).map { entry in
+                guard let endpoint = ListenerEndpoint(entry) else { return entry }
+                let isLocal = !choosesCluster && endpoint.name == "CONTROLLER"
+                return "\(endpoint.name)://\(isLocal ? "localhost" : "0.0.0.0"):\(endpoint.port)"
             }
-            let lacksController = !choosesCluster && !bound.contains { $0.hasPrefix("CONTROLLER:") }
-            defaults.append(
-                ("listeners", (bound + (lacksController ? ["CONTROLLER://:9093"] : [])).joined(separator: ",")))
+            if !choosesCluster, !bound.contains(where: { $0.hasPrefix("CONTROLLER:") }) {
+                bound.append("CONTROLLER://localhost:9093")
+            }
+            defaults.append(("listeners", bound.joined(separator: ",")))
         }
         if properties["log.dir"] == nil { defaults.append(("log.dirs", "/var/lib/kafka/data")) }
         return Properties(
