@@ -36,10 +36,16 @@ def environment(tools, tmp_path):
 
 
 @pytest.fixture(scope="session")
-def chart(apus):
+def default_chart(apus):
     """The chart with its required values, as arguments of helm."""
     return [ROOT / "packaging" / "helm" / "apus", "--set", "image.repository=apus",
             "--set", "clusterId=" + succeed(apus, "storage", "random-uuid").strip()]
+
+
+@pytest.fixture(scope="session")
+def chart(default_chart):
+    """The same without logins, unless a test names a Secret."""
+    return [default_chart[0], "--set=sasl.generate=false", *default_chart[1:]]
 
 
 @pytest.fixture(scope="session")

@@ -47,11 +47,17 @@ class Release:
     def helm(self, verb, *words, **options):
         return self.run("helm", verb, "kafka", *words, **options)
 
+    def arguments(self, chart=None):
+        """A chart with the required values. That of 0.3.0 knows no logins."""
+        chart = chart or self.chart
+        has_logins = "sasl" in (chart / "values.schema.json").read_text()
+        return [chart, *(word for word in self.required if has_logins or "sasl." not in word)]
+
     def install(self, *values, chart=None, **options):
-        return self.helm("install", chart or self.chart, *self.required, *values, **options)
+        return self.helm("install", *self.arguments(chart), *values, **options)
 
     def upgrade(self, *values, chart=None, **options):
-        return self.helm("upgrade", chart or self.chart, *self.required, *values, **options)
+        return self.helm("upgrade", *self.arguments(chart), *values, **options)
 
     def revision(self):
         return json.loads(self.helm("history", "--output", "json"))[-1]["revision"]
@@ -87,7 +93,7 @@ class Release:
 
     def apply(self, *values, chart=None, check=True):
         """Like Argo CD: renders without the cluster, runs the hooks of installs and upgrades, applies and prunes."""
-        done = self.helm("template", chart or self.chart, *self.required, *values, check=False)
+        done = self.helm("template", *self.arguments(chart), *values, check=False)
         items = [item for item in yaml.safe_load_all(done.stdout) if item]
         if done.returncode == 0 and (failure := self.run_hooks(items, "pre") or self.synchronize(items)
                                      or self.run_hooks(items, "post")):

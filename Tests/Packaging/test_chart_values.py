@@ -20,14 +20,14 @@ def connect(values="", name="etl"):
 
 @pytest.fixture
 def template(chart, environment):
-    return lambda values, name="kafka": attempt(
+    return lambda values, name="kafka", chart=chart: attempt(
         "helm", "template", name, *chart, "--values", "-", input=f"{{{values}}}", env=environment)
 
 
 @pytest.fixture
 def render(template):
-    def objects(values):
-        done = template(values)
+    def objects(values, **options):
+        done = template(values, **options)
         assert done.returncode == 0, done.stderr
         return {f"{item['kind']}/{item['metadata']['name']}": item for item in yaml.safe_load_all(done.stdout) if item}
     return objects
@@ -66,7 +66,7 @@ def test_acls_are_rendered_if_a_value_can_give_an_authorizer(render, values):
     assert "Job/kafka-apply" in render(values + "resources: [{kind: ACL}]")
 
 
-def test_null_removes_any_value_that_is_not_required(template):
+def test_null_removes_any_value_that_is_not_required(template, default_chart):
     def paths(tree):
         for key, value in tree.items():
             yield [key]
@@ -75,7 +75,7 @@ def test_null_removes_any_value_that_is_not_required(template):
 
     refused = set()
     for path in paths(yaml.safe_load((ROOT / "packaging/helm/apus/values.yaml").read_text())):
-        done = template(": {".join(path) + ": null" + "}" * (len(path) - 1))
+        done = template(": {".join(path) + ": null" + "}" * (len(path) - 1), chart=default_chart)
         assert "<nil>" not in done.stdout
         if done.returncode:
             assert path == ["image"] or "missing property" in done.stderr, done.stderr
@@ -317,9 +317,9 @@ def test_the_largest_long_is_not_rounded(render):
     assert f"flush.ms: {never}\n" in objects["ConfigMap/kafka-resources"]["data"]["resources.yaml"]
 
 
-def test_the_examples_of_the_manual_work_together(render):
+def test_the_examples_of_the_manual_work_together(render, default_chart):
     values = {}
     text = "".join((ROOT / "docs" / name).read_text() for name in ("kubernetes.md", "kubernetes-connectors.md"))
     for block in re.findall(r"```yaml\n(.*?)```", text, re.DOTALL):
         values |= yaml.safe_load(block)
-    assert {"Ingress/kafka-console", "Job/kafka-apply", "ServiceMonitor/kafka-nodes"} < set(render(json.dumps(values)[1:-1]))
+    assert {"Ingress/kafka-console", "Job/kafka-apply", "ServiceMonitor/kafka-nodes"} < set(render(json.dumps(values)[1:-1], chart=default_chart))

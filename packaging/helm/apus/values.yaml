@@ -74,8 +74,18 @@ tls:
 sasl:
   # A Secret with the passwords of `admin` and of the nodeUsers. The keys are the names.
   secretName: ""
+  # Whether the guard generates that Secret, as RELEASE-logins, if you name none. With false, any pod is then an
+  # administrator. Default: true for a new release, unless `config` has listener.security.protocol.map. Upgrades keep it.
+  # generate: true
   # Nodes log in to each other as the first, and accept all.
   nodeUsers: [node]
+
+# Lets only the nodes reach their internal listeners, and only pods of this namespace reach port 9092.
+networkPolicy:
+  # Default: true if the release began with generated passwords.
+  # enabled: true
+  # More peers for port 9092, such as [{namespaceSelector: {matchLabels: {team: shop}}}].
+  clients: []
 
 # Allows an upgrade to switch tls or sasl on or off. You must then restart all nodes together.
 allowDowntime: false
@@ -167,6 +177,9 @@ serviceAccount:
 
 # Objects for the Prometheus Operator, and for the sidecar of Grafana.
 metrics:
+  # A Secret whose key `token` lets monitors see the names of topics and groups. With logins, the guard generates
+  # RELEASE-metrics by default.
+  secretName: ""
   serviceMonitor: {enabled: false, labels: {}, interval: 30s}
   rules: {enabled: false, labels: {}}
   dashboard: {enabled: false, labels: {}, annotations: {}}

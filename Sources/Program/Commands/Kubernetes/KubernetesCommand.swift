@@ -94,6 +94,10 @@ private enum GuardCommand {
                 OptionDeclaration("--broker", value: "POD", repeated: true, "The pod of a broker."),
                 OptionDeclaration("--decommissioned", value: "ID", repeated: true, "A broker that may be removed."),
                 OptionDeclaration("--protocol", value: "NAME", "The security protocol of the controllers."),
+                OptionDeclaration(
+                    "--login", value: "USER", repeated: true,
+                    "A user whose password is generated, if the Secret RELEASE-logins does not exist."),
+                OptionDeclaration.flag("--metrics-token", "Generate the Secret RELEASE-metrics, if it does not exist."),
                 OptionDeclaration.flag("--rollback", "After a refusal, also say how to end Helm's pending rollback."),
             ],
             examples: [
@@ -132,7 +136,22 @@ private enum GuardCommand {
                 "nothing was rolled back; before the next upgrade, run 'kubectl delete secret -n \(client.namespace) "
                     + "-l owner=helm,name=\(client.name),status=pending-rollback'")
         }
-        return refusals.isEmpty ? 0 : 1
+        guard refusals.isEmpty else { return 1 }
+        // Without --protocol, the values allow downtime.
+        try Self.createSecrets(mayChangeLogins: release.sets.isEmpty || change.securityProtocol == nil, parsed, client)
+        return 0
+    }
+
+    /// A template cannot do this: Argo CD would render new passwords for each sync.
+    private static func createSecrets(mayChangeLogins: Bool, _ parsed: ParsedCommand, _ client: ReleaseClient) throws {
+        let name = "\(client.name)-logins"
+        let users = parsed.values("--login")
+        if !users.isEmpty, try client.createSecret(name, keys: users, isDryRun: !mayChangeLogins), !mayChangeLogins {
+            throw CommandFailure(
+                "the cluster exists, but the Secret \(name) does not; restore it, name yours in sasl.secretName, or set "
+                    + "sasl.generate to false if the chart has never made its logins")
+        }
+        if parsed.has("--metrics-token") { _ = try client.createSecret("\(client.name)-metrics", keys: ["token"]) }
     }
 
     private static func explain(_ refusal: ReleaseChange.Refusal) -> String {
@@ -143,7 +162,7 @@ private enum GuardCommand {
         case .otherControllerCount(let count): "controllers.replicas cannot change; set it back to \(count)"
         case .otherProtocol(let name):
             "nodes with these values cannot reach the running nodes with \(name); upgrade with allowDowntime, and then "
-                + "delete the pods of all nodes together"
+                + "delete the pods of all nodes together. To keep a cluster without logins, set sasl.generate to false"
         case .notDecommissioned(let id):
             "these values remove broker \(id); run 'apus brokers decommission \(id)', then upgrade with the id in "
                 + "decommissioned"

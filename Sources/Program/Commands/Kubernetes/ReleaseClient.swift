@@ -4,6 +4,7 @@ import CommandLineArguments
 import Digests
 import FoundationEssentials
 import Rollout
+import SASL
 import WebClient
 
 /// Reads and changes a release at the API server of Kubernetes, with the service account of the pod. All calls block.
@@ -77,6 +78,15 @@ struct ReleaseClient {
             throw CommandFailure("OpenSSL does not offer SHA-256; check its configuration")
         }
         return digest.hexadecimal
+    }
+
+    /// Creates a Secret with a random value for each key. Returns false if it exists; it is neither read nor changed.
+    func createSecret(_ name: String, keys: [String], isDryRun: Bool = false) throws -> Bool {
+        let values = keys.map { "\(Self.quoted($0)):\(Self.quoted(SecretDigest.randomSecret()))" }.joined(
+            separator: ",")
+        let body =
+            #"{"apiVersion":"v1","kind":"Secret","metadata":{"name":\#(Self.quoted(name))},"stringData":{\#(values)}}"#
+        return try self.send("POST", isDryRun ? "secrets?dryRun=All" : "secrets", body: body, tolerating: [409]) != nil
     }
 
     func record() throws -> ClusterRecord? {

@@ -47,7 +47,7 @@
 {{- if (.root.Values.tls).secretName }}
 {{- $_ := merge $login (dict "ssl.truststore.type" "PEM" "ssl.truststore.location" "/etc/apus/ca/ca.crt") }}
 {{- end }}
-{{- if (.root.Values.sasl).secretName }}
+{{- if include "apus.loginSecret" .root }}
 {{- $_ := set $login "sasl.mechanism" "SCRAM-SHA-512" }}
 {{- end }}
 {{- /* The clients of connectors do not inherit the worker's login. */}}
@@ -106,7 +106,7 @@
 {{- define "apus.workerVolumes" -}}
 {{- $volumes := list (dict "name" "worker" "configMap" (dict "name" (print .root.Release.Name "-" .name))) }}
 {{- $items := list }}
-{{- range list (and (.root.Values.sasl).secretName "login") (and (not .openPort) "port") | compact }}
+{{- range list (and (include "apus.loginSecret" .root) "login") (and (not .openPort) "port") | compact }}
 {{- $items = append $items (dict "key" . "path" .) }}
 {{- end }}
 {{- if $items }}
@@ -138,9 +138,11 @@ env:
   (list "configs" (concat $create (list "--partitions=1" (print $topic "-configs"))))
   (list "offsets" (concat $create (list "--partitions=5" (print $topic "-offsets"))))
   (list "status" (concat $create (list "--partitions=5" (print $topic "-status")))) }}
-{{- if (.root.Values.sasl).secretName }}
+{{- if include "apus.loginSecret" .root }}
+{{- $set := print "--set=helm-connect-" .id }}
+{{- $steps = append $steps (list "access" (list "apply" "/etc/apus/worker/access.yaml" $set "--yes")) }}
 {{- /* The set has no topics, so pruning only revokes ACLs. */}}
-{{- $steps = append $steps (list "access" (list "apply" "/etc/apus/worker/access.yaml" (print "--set=helm-connect-" .id) "--prune" "--yes")) }}
+{{- $steps = append $steps (list "prune" (list "apply" "/etc/apus/worker/prune.yaml" $set "--prune" "--yes")) }}
 {{- end }}
 {{- $own := include "apus.workerVolumes" . }}
 {{- $mounts := include "apus.mounts" $own | fromJsonArray }}

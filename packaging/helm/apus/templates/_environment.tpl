@@ -71,6 +71,10 @@
   valueFrom: {secretKeyRef: {name: {{ quote $secret }}, key: {{ . }}}}
 {{- end }}
 {{- end }}
+{{- with include "apus.metricsSecret" .root }}
+- name: KAFKA_APUS_HTTP_TOKEN
+  valueFrom: {secretKeyRef: {name: {{ quote . }}, key: token, optional: true}}
+{{- end }}
 {{- with and .zone ($values.signOn).secretName }}
 {{- if pick $configs "apus.oidc.signing.key" "apus.oidc.client.secret" }}
 {{- fail "signOn.secretName sets apus.oidc.signing.key and apus.oidc.client.secret; remove them from config" }}

@@ -122,7 +122,7 @@ securityContext:
 {{/* The argument has root and, for a broker, zone. A secured node has a client's files too, for kubectl exec. */}}
 {{- define "apus.nodeVolumes" -}}
 {{- $values := .root.Values }}
-{{- $own := dict "tls" ($values.tls).secretName "sasl" ($values.sasl).secretName }}
+{{- $own := dict "tls" ($values.tls).secretName "sasl" (include "apus.loginSecret" .root) }}
 {{- $volumes := include "apus.secretVolumes" $own | fromJsonArray }}
 {{- if $volumes }}
 {{- $volumes = concat $volumes (include "apus.clientVolumes" .root | fromJsonArray) }}
@@ -137,7 +137,7 @@ securityContext:
 
 {{/* A client gets neither the nodes' key nor their passwords. */}}
 {{- define "apus.clientVolumes" -}}
-{{- $secrets := dict "secrets" .Values.filesSecret "client" .Values.clientSecret "admin" (.Values.sasl).secretName
+{{- $secrets := dict "secrets" .Values.filesSecret "client" .Values.clientSecret "admin" (include "apus.loginSecret" .)
   "ca" (or (.Values.tls).caSecretName (.Values.tls).secretName) }}
 {{- $volumes := include "apus.secretVolumes" $secrets | fromJsonArray }}
 {{- range $volume := $volumes }}

@@ -6,7 +6,7 @@
 {{- fail "resources exceeds the size of a ConfigMap; keep them in files, and run 'apus apply' yourself" }}
 {{- end }}
 {{- $configs := include "apus.ownConfigs" (dict "root" . "role" "broker") | fromJson }}
-{{- $mayAuthorize := or (.Values.sasl).secretName .Values.environmentSecret (get $configs "authorizer.class.name") }}
+{{- $mayAuthorize := or (include "apus.loginSecret" .) .Values.environmentSecret (get $configs "authorizer.class.name") }}
 {{- /* Whether each Secret is optional. Those of KafkaUsers are, because `apus apply` decides whether it needs the password. */}}
 {{- $secrets := dict }}
 {{- range .Values.resources }}

@@ -22,6 +22,10 @@
 {{- fail "image.repository must look like registry.example.com/apus; put a tag into image.tag, and a digest into image.digest" }}
 {{- end }}
 
+{{- if and (include "apus.secretArguments" . | fromJsonArray) (not (include "apus.guardMakesSecrets" .)) }}
+{{- fail "only the keeper of Apus 0.5.0 or later generates passwords; set sasl.secretName, or sasl.generate to false for a cluster without logins" }}
+{{- end }}
+
 {{- $workers := include "apus.connectClusters" . | fromJsonArray }}
 {{- if and (or $workers (.Values.signOn).issuer) (include "apus.hasOldImage" .) }}
 {{- fail "connect and signOn need Apus 0.4.0 or later; upgrade image.tag first" }}

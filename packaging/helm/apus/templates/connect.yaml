@@ -18,7 +18,7 @@
 {{- fail (printf "scaling by CPU needs %s.resources.requests.cpu" $path) }}
 {{- end }}
 {{- range .topicPrefixes }}
-{{- if not ($.Values.sasl).secretName }}
+{{- if not (include "apus.loginSecret" $) }}
 {{- fail (printf "%s.topicPrefixes restricts nothing without logins; remove it, or set sasl.secretName" $path) }}
 {{- else if hasPrefix . "connect-" }}
 {{- fail (printf "%s.topicPrefixes has '%s', which covers the configs of all Connect clusters; use a longer prefix" $path .) }}
@@ -45,6 +45,8 @@ kind: ConfigMap
 data:
   {{- toYaml $files | nindent 2 }}
   access.yaml: {{ toJson $access }}
+  # Pruning spares what an operator has granted to users that the files do not manage.
+  prune.yaml: {{ regexReplaceAll `password: \{.*?\}` $access "managed: false" | toJson }}
   # The Job resolves the reference, so that no process has the password as an argument.
   password.properties: |
     config.providers=dir

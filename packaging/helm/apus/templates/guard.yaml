@@ -5,6 +5,10 @@
 {{ include "apus.toolAccount" (dict "root" . "name" "guard" "annotations" (merge $early $policy)) }}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list]}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ .Release.Name }}-state], verbs: [delete]}
+{{- $secrets := include "apus.secretArguments" . | fromJsonArray }}
+{{- if $secrets }}
+  - {apiGroups: [""], resources: [secrets], verbs: [create]}
+{{- end }}
 {{- range $name, $events := dict "guard" "pre-install,pre-upgrade" "guard-back" "pre-rollback" }}
 {{- $hook := dict "helm.sh/hook" $events "helm.sh/hook-output-log-policy" "hook-failed" }}
 {{- $tool := dict "root" $ "name" $name "annotations" (merge $hook $policy) }}
@@ -36,6 +40,9 @@ spec:
             - --controllers={{ int $.Values.controllers.replicas }}
             {{- range include "apus.brokerPods" $ | fromJsonArray }}
             - --broker={{ . }}
+            {{- end }}
+            {{- range $secrets }}
+            - {{ . }}
             {{- end }}
             {{- /* allowDowntime of an old revision was meant for another change. */}}
             {{- if or (eq $events "pre-rollback") (not $.Values.allowDowntime) }}

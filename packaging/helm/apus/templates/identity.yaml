@@ -92,4 +92,5 @@ data:
   {{- if include "apus.hasKeeper" . }}
   guardedSince: {{ include "apus.guardedSince" . | quote }}
   {{- end }}
+  isClosed: {{ include "apus.isClosed" . | quote }}
   hasRun: {{ include "apus.hasRun" . | quote }}

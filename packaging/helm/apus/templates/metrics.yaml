@@ -18,6 +18,7 @@
 {{- $labels := dict "namespace" .Release.Namespace "service" (print .Release.Name "-nodes") }}
 {{- if ($metrics.serviceMonitor).enabled }}
 {{- $interval := $metrics.serviceMonitor.interval | default "30s" }}
+{{- $token := include "apus.metricsSecret" . }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -31,6 +32,9 @@ spec:
   endpoints:
     - port: http
       interval: {{ $interval }}
+      {{- with $token }}
+      authorization: {credentials: {name: {{ quote . }}, key: token}}
+      {{- end }}
       # A pod keeps its name, but not its address.
       relabelings: [{action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}]
 {{- if ($metrics.kafkaExporter).enabled }}
@@ -42,6 +46,9 @@ kind: Probe
 spec:
   jobName: kafka-exporter
   interval: {{ $interval }}
+  {{- with $token }}
+  authorization: {credentials: {name: {{ quote . }}, key: token}}
+  {{- end }}
   prober: {url: "{{ include "apus.service" . }}.{{ .Release.Namespace }}.svc:9404", path: /metrics/kafka-exporter}
   targets:
     staticConfig:

@@ -1,5 +1,5 @@
 {{- define "apus.protocolMap" -}}
-{{- $protocol := print (empty (.Values.sasl).secretName | ternary "" "SASL_") (empty (.Values.tls).secretName | ternary "PLAINTEXT" "SSL") -}}
+{{- $protocol := print (include "apus.loginSecret" . | empty | ternary "" "SASL_") (empty (.Values.tls).secretName | ternary "PLAINTEXT" "SSL") -}}
 CLIENTS:{{ $protocol }},INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }}{{ if (.Values.external).type }},EXTERNAL:{{ $protocol }}{{ end }}
 {{- end }}
 
@@ -27,9 +27,9 @@ CLIENTS:{{ $protocol }},INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }}{{ if
   "ssl.allow.dn.changes" true
   "ssl.allow.san.changes" true) }}
 {{- end }}
-{{- if ($values.sasl).secretName }}
+{{- if include "apus.loginSecret" .root }}
 {{- /* SCRAM credentials are in the metadata log. With PLAIN, nodes and admin can log in before that log exists. */}}
-{{- $users := $values.sasl.nodeUsers | default (list "node") }}
+{{- $users := ($values.sasl).nodeUsers | default (list "node") }}
 {{- $module := "org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=\"${chart:/etc/apus/sasl:admin}\"" }}
 {{- $login := printf `%s username="%s" password="${chart:/etc/apus/sasl:%[2]s}"` $module (first $users) }}
 {{- range $users }}
@@ -64,7 +64,7 @@ data:
     ssl.truststore.type=PEM
     ssl.truststore.location=/etc/apus/ca/ca.crt
     {{- end }}
-    {{- if and (.Values.sasl).secretName (hasPrefix "SASL" $protocol) }}
+    {{- if and (include "apus.loginSecret" .) (hasPrefix "SASL" $protocol) }}
     config.providers=chart
     config.providers.chart.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
     sasl.mechanism=PLAIN

@@ -1,0 +1,57 @@
+{{/* Whether a release is closed by default, and the Secrets that the guard generates for that. The argument is the root. */}}
+
+{{/* "true" unless the values or an earlier revision have chosen otherwise. Under Argo CD, lookup finds no revision, and the
+guard refuses to close a cluster that exists. */}}
+{{- define "apus.isClosed" -}}
+{{- $sasl := .Values.sasl | default dict }}
+{{- if kindIs "bool" $sasl.generate }}
+{{- if $sasl.generate }}true{{ end }}
+{{- else }}
+{{- $identity := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-identity" .Release.Name) }}
+{{- $configs := include "apus.ownConfigs" (dict "root" . "role" "broker") | fromJson }}
+{{- if $identity }}
+{{- $identity.data.isClosed | default "" }}
+{{- else if not (or $sasl.secretName (hasKey $configs "listener.security.protocol.map")) }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* "true" if the guard runs, and its image is not a release before 0.5.0. */}}
+{{- define "apus.guardMakesSecrets" -}}
+{{- $isOld := and (not (.Values.keeper).image) (regexMatch "^v?0\\.[1-4]($|[^0-9])" (toString .Values.image.tag)) }}
+{{- if and (include "apus.hasKeeper" .) (not $isOld) }}true{{ end }}
+{{- end }}
+
+{{/* The Secret with the passwords of admin and the nodes; empty without logins. */}}
+{{- define "apus.loginSecret" -}}
+{{- if (.Values.sasl).secretName }}
+{{- .Values.sasl.secretName }}
+{{- else if include "apus.isClosed" . }}
+{{- .Release.Name }}-logins
+{{- end }}
+{{- end }}
+
+{{/* The Secret with the token that shows names in the metrics; empty if the nodes need none, or none can be generated. */}}
+{{- define "apus.metricsSecret" -}}
+{{- $configs := include "apus.ownConfigs" (dict "root" . "role" "broker") | fromJson }}
+{{- $protocols := get $configs "listener.security.protocol.map" | upper }}
+{{- $hidesNames := or (include "apus.loginSecret" .) (get $configs "authorizer.class.name") (contains "SASL_" $protocols) }}
+{{- if (.Values.metrics).secretName }}
+{{- .Values.metrics.secretName }}
+{{- else if and $hidesNames (include "apus.guardMakesSecrets" .) }}
+{{- .Release.Name }}-metrics
+{{- end }}
+{{- end }}
+
+{{/* The arguments with which the guard generates the Secrets that the values do not name, as a JSON list. */}}
+{{- define "apus.secretArguments" -}}
+{{- $arguments := list }}
+{{- if and (include "apus.isClosed" .) (not (.Values.sasl).secretName) }}
+{{- range prepend ((.Values.sasl).nodeUsers | default (list "node")) "admin" }}
+{{- $arguments = append $arguments (print "--login=" .) }}
+{{- end }}
+{{- end }}
+{{- if and (include "apus.metricsSecret" .) (not (.Values.metrics).secretName) }}
+{{- $arguments = append $arguments "--metrics-token" }}
+{{- end }}
+{{- toJson $arguments }}
+{{- end }}
