@@ -114,6 +114,9 @@ def test_each_right_adds_its_actions(api, worker, console):
         assert "the table is locked" not in console.main.inner_text(), right
         console.open("connectors")
         expect(console.main.get_by_role("button", name="Create connector")).to_have_count(int("Edit" in actions))
+    api("POST", "acls", {"acls": [acl | {"operation": "READ", "resource_type": "TOPIC", "resource_name": "orders"}]})
+    console.main.get_by_role("link", name="db", exact=True).click()
+    console.sees("the table is locked")
 
 
 def test_an_edit_keeps_secrets_references_and_untouched_values(worker, console):

@@ -84,6 +84,16 @@ def test_deleting_a_user_ends_its_connections_and_tokens_and_no_others(node):
     assert [log_in(node, *login) is not None for login in logins] == [False, False, True, True]
 
 
+def test_deleting_a_tenant_ends_the_tokens_that_it_has_made_for_its_sub_accounts(node):
+    shell, _ = user_with_token(node, "acme")
+    node.shell.run("acls add --allow-principal User:acme --operation create-tokens --user-principal User:acme.reports")
+    token = shell.json("tokens create --owner-principal User:acme.reports")
+    connection = log_in(node, token["id"], token["hmac"])
+    assert is_served(connection)
+    node.shell.run("users delete acme")
+    wait_until(lambda: not is_served(connection), 10, "the connection ends")
+
+
 @pytest.mark.parametrize("period", [-1, 500])
 def test_a_token_that_is_expired_early_ends_its_connections(node, period):
     shell, token = user_with_token(node, f"cy{period}")

@@ -132,5 +132,6 @@ def test_a_sync_does_not_close_an_open_cluster_unasked(api, guard, upgrade):
     done = guard()
     assert (done.returncode, "sasl.generate" in done.stderr, generated(api)) == (1, True, {})
     assert (guard("--set", "sasl.generate=false").returncode, generated(api)) == (0, {})
+    assert (guard("--set", "allowDowntime=true").returncode, generated(api)) == (1, {})
     assert guard("--set", "sasl.generate=true,allowDowntime=true").returncode == 0
     assert "kafka-logins" in generated(api)

@@ -126,10 +126,12 @@ struct SecretTexts: Sendable {
             let url = Array(after.utf8).prefix(while: { $0 > 0x20 && !"\"',".utf8.contains($0) })
             let authority = url.prefix(while: { !"/?#".utf8.contains($0) })
             let user = authority[..<(authority.lastIndex(of: UInt8(ascii: "@")) ?? 0)]
-            // Before a colon and a password or its reference, the user is only a name.
-            if !user.contains(UInt8(ascii: ":")) { found.append(user) }
             let scheme = before.lowercased()
-            guard ["http", "https", "ws", "wss"].contains(where: { scheme.hasSuffix($0) }) else { continue }
+            let isWeb = ["http", "https", "ws", "wss"].contains { scheme.hasSuffix($0) }
+            // Before a colon, the user of a database is only a name. That of a web service may be its token.
+            let name = user.prefix(while: { $0 != UInt8(ascii: ":") })
+            if isWeb || name.count == user.count { found.append(name) }
+            guard isWeb else { continue }
             let rest = url.dropFirst(authority.count)
             let words = rest.split(whereSeparator: { "/?#&=".utf8.contains($0) })
             if !words.isEmpty { found += [rest] + words.filter { $0.count >= Self.wordBytesMin } }

@@ -36,9 +36,11 @@ package struct NameAccess: Sendable {
     /// - Parameter authorization: the request's header of that name.
     func verdict(for peer: SocketAddress, authorization: String?) -> Verdict {
         if self.isOpen || Self.localHosts.contains(peer.host) { return .shown }
-        guard let words = authorization?.split(separator: " ", maxSplits: 1) else { return .hidden }
-        guard words.count == 2, HTTPHeaders.matches(words[0], "Bearer"), words[1].utf8.count == self.token.count
-        else { return .wrongToken }
+        // A proxy may pass on the login that it has checked itself.
+        guard let words = authorization?.split(separator: " ", maxSplits: 1), words.count == 2,
+            HTTPHeaders.matches(words[0], "Bearer")
+        else { return .hidden }
+        guard words[1].utf8.count == self.token.count else { return .wrongToken }
         // All bytes are compared, so that the time does not reveal the first wrong one.
         let difference: UInt8 = zip(words[1].utf8, self.token).reduce(0) { $0 | ($1.0 ^ $1.1) }
         return difference == 0 ? .shown : .wrongToken

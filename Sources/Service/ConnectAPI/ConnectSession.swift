@@ -168,9 +168,10 @@ final class ConnectSession {
 
     private func mayReadRecords(of connector: JSONValue) -> Bool {
         var topics: [String] = ConfigValue.entries(connector["config"]?["topics"]?.string)
-        if connector["type"]?.string != "sink" || topics.isEmpty {
-            // Its topics are unknown. A user who may change it could send its records anywhere.
-            if self.call.allows(.alterConfigs, on: .group, self.cluster.group) { return true }
+        let isSink = connector["type"]?.string == "sink"
+        if !isSink || topics.isEmpty {
+            // Its topics are unknown. A user who may change a source could send its records anywhere.
+            if !isSink, self.call.allows(.alterConfigs, on: .group, self.cluster.group) { return true }
             topics = [AccessControlEntry.wildcard] + self.call.node.image.topicIDs.keys
         }
         return topics.allSatisfy { self.call.allows(.read, on: .topic, $0) }

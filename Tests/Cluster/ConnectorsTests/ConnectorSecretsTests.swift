@@ -29,6 +29,7 @@ struct ConnectorSecretsTests {
             "headers": "Authorization: Bearer hunter2", "json": #"{"a": 1, "private_key": "hunter2"}"#,
             "pin": "first\nhunter2", "oauth2.token.url": "https://h/t?client_secret=hunter2",
             "url": "https://hooks.example/services/T0/hunter2", "url": "https://h?k=hunter2", "dsn": "x://hunter2@h/1",
+            "url": "https://hunter2:@h", "url": "https://hunter2:x-oauth-basic@h",
             "http.cookie": "hunter2", "headers": "Cookie: hunter2", "s3.sse.key": "hunter2",
             "headers": "Accept: a, X-Auth: hunter2",
         ]

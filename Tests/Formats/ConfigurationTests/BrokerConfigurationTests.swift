@@ -76,6 +76,8 @@ struct BrokerConfigurationTests {
             "log.retention.hour": "log.retention.hours", "authorizer.class.nam": "authorizer.class.name",
             "retention.ms": "log.retention.ms", "LOG_RETENTION_BYTES": "log.retention.bytes",
             "min.insync.replica": "min.insync.replicas", "super.user": "super.users",
+            "ssl.principal.mapping.rule": "ssl.principal.mapping.rules",
+            "offsets.topic.replication.facto": "offsets.topic.replication.factor",
             "listener.name.internal.ssl.client.aut": "ssl.client.auth",
         ]
         for (key, meant) in cases {

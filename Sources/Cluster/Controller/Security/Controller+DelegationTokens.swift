@@ -118,12 +118,17 @@ extension Controller {
         return self.expiredTokens.isEmpty
     }
 
-    /// Removes the tokens that a user owns, of which there are at most `tokensMax`.
+    /// Removes the tokens that a user owns, and those that it has created for its sub-accounts. `tokensMax` bounds both.
     func removeTokens(of user: String, _ draft: inout RecordDraft) {
-        let owner = ExactText(Principal(type: Principal.userType, name: user).description)
-        guard self.tokenCounts.byOwner[owner.text] != nil else { return }
-        let owned = self.image.delegationTokens.filter { ExactText($0.value.owner) == owner }
-        for id in owned.map(\.key).sorted() { draft.removeDelegationToken(id) }
+        let name = ExactText(Principal(type: Principal.userType, name: user).description)
+        guard self.tokenCounts.byOwner[name.text] != nil || self.tokenCounts.byRequester[name.text] != nil else {
+            return
+        }
+        let held = self.image.delegationTokens.filter { _, token in
+            ExactText(token.owner) == name
+                || ExactText(token.requester) == name && token.owner.utf8.starts(with: "\(name.text).".utf8)
+        }
+        for id in held.map(\.key).sorted() { draft.removeDelegationToken(id) }
     }
 
     // MARK: - Parts

@@ -132,7 +132,8 @@ struct BrokerConfigurationCheck {
 
     /// Parts of the names of the configs that keep records or check rights.
     private static let guardedWords = [
-        "retention", "cleanup.policy", "insync", "unclean", "default.replication.factor", "delete.topic", "log.dir",
+        "retention", "cleanup.policy", "insync", "unclean", "replication.factor", "compaction.lag", "principal",
+        "delete.topic", "log.dir",
         "durability", "protection", "authorizer", "super.users", "acl", "ssl.client.auth", "sasl.enabled",
         "security.protocol", ".expected.", "required.scope", "claim", "reauth", ".addresses", "apus.http.token",
     ]
@@ -148,8 +149,9 @@ struct BrokerConfigurationCheck {
     }
 
     private static func guardedConfig(near key: String) -> String? {
-        // Bitnami's files name the directory of Kafka's own log output with logs.dir.
-        guard !Self.isKnown(key), key != "logs.dir", let near = Self.nearest(to: key) else { return nil }
+        // Configs of Bitnami's and Confluent's distributions.
+        let isForeign = ["logs.dir", "jti.claim.name", "iat.claim.name"].contains { key.hasSuffix($0) }
+        guard !Self.isKnown(key), !isForeign, let near = Self.nearest(to: key) else { return nil }
         return Self.guardedWords.contains { near.contains($0) } ? near : nil
     }
 

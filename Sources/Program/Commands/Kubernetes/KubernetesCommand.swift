@@ -97,6 +97,7 @@ private enum GuardCommand {
                 OptionDeclaration(
                     "--login", value: "USER", repeated: true,
                     "A user whose password is generated, if the Secret RELEASE-logins does not exist."),
+                OptionDeclaration.flag("--close", "Generate the passwords also for a cluster that exists."),
                 OptionDeclaration.flag("--metrics-token", "Generate the Secret RELEASE-metrics, if it does not exist."),
                 OptionDeclaration.flag("--rollback", "After a refusal, also say how to end Helm's pending rollback."),
             ],
@@ -137,8 +138,8 @@ private enum GuardCommand {
                     + "-l owner=helm,name=\(client.name),status=pending-rollback'")
         }
         guard refusals.isEmpty else { return 1 }
-        // Without --protocol, the values allow downtime.
-        try Self.createSecrets(mayChangeLogins: release.sets.isEmpty || change.securityProtocol == nil, parsed, client)
+        let isNew = release.sets.isEmpty && claimed.isEmpty
+        try Self.createSecrets(mayChangeLogins: isNew || parsed.has("--close"), parsed, client)
         return 0
     }
 

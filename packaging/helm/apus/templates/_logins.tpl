@@ -15,10 +15,14 @@ guard refuses to close a cluster that exists. */}}
 {{- end }}
 {{- end }}
 
-{{/* "true" if the guard runs, and its image is not a release before 0.5.0. */}}
+{{/* "true" if the image is a release before 0.5.0, which shows all names and generates no Secret. */}}
+{{- define "apus.hasOpenImage" -}}
+{{- if regexMatch "^v?0\\.[1-4]($|[^0-9])" (toString .Values.image.tag) }}true{{ end }}
+{{- end }}
+
+{{/* "true" if the guard runs, and can generate Secrets. */}}
 {{- define "apus.guardMakesSecrets" -}}
-{{- $isOld := and (not (.Values.keeper).image) (regexMatch "^v?0\\.[1-4]($|[^0-9])" (toString .Values.image.tag)) }}
-{{- if and (include "apus.hasKeeper" .) (not $isOld) }}true{{ end }}
+{{- if and (include "apus.hasKeeper" .) (or (.Values.keeper).image (not (include "apus.hasOpenImage" .))) }}true{{ end }}
 {{- end }}
 
 {{/* The Secret with the passwords of admin and the nodes; empty without logins. */}}
@@ -30,14 +34,18 @@ guard refuses to close a cluster that exists. */}}
 {{- end }}
 {{- end }}
 
-{{/* The Secret with the token that shows names in the metrics; empty if the nodes need none, or none can be generated. */}}
-{{- define "apus.metricsSecret" -}}
+{{/* "true" if the nodes show names in their metrics only for a token. */}}
+{{- define "apus.hidesNames" -}}
 {{- $configs := include "apus.ownConfigs" (dict "root" . "role" "broker") | fromJson }}
 {{- $protocols := get $configs "listener.security.protocol.map" | upper }}
-{{- $hidesNames := or (include "apus.loginSecret" .) (get $configs "authorizer.class.name") (contains "SASL_" $protocols) }}
+{{- if or (include "apus.loginSecret" .) (get $configs "authorizer.class.name") (contains "SASL_" $protocols) }}true{{ end }}
+{{- end }}
+
+{{/* The Secret with that token; empty if the nodes need none, or none can be generated. */}}
+{{- define "apus.metricsSecret" -}}
 {{- if (.Values.metrics).secretName }}
 {{- .Values.metrics.secretName }}
-{{- else if and $hidesNames (include "apus.guardMakesSecrets" .) }}
+{{- else if and (include "apus.hidesNames" .) (include "apus.guardMakesSecrets" .) }}
 {{- .Release.Name }}-metrics
 {{- end }}
 {{- end }}

@@ -26,6 +26,11 @@
 {{- fail "only the keeper of Apus 0.5.0 or later generates passwords; set sasl.secretName, or sasl.generate to false for a cluster without logins" }}
 {{- end }}
 
+{{- $hasMonitor := or ((.Values.metrics).serviceMonitor).enabled ((.Values.metrics).kafkaExporter).enabled }}
+{{- if and $hasMonitor (include "apus.hidesNames" .) (not (include "apus.metricsSecret" .)) (not (include "apus.hasOpenImage" .)) }}
+{{- fail "the monitors need a token, which only the keeper generates; name a Secret with the key token in metrics.secretName" }}
+{{- end }}
+
 {{- $workers := include "apus.connectClusters" . | fromJsonArray }}
 {{- if and (or $workers (.Values.signOn).issuer) (include "apus.hasOldImage" .) }}
 {{- fail "connect and signOn need Apus 0.4.0 or later; upgrade image.tag first" }}

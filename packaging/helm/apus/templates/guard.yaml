@@ -47,6 +47,8 @@ spec:
             {{- /* allowDowntime of an old revision was meant for another change. */}}
             {{- if or (eq $events "pre-rollback") (not $.Values.allowDowntime) }}
             - --protocol={{ include "apus.protocol" (list $ "CONTROLLER") | default "PLAINTEXT" }}
+            {{- else if and $secrets ($.Values.sasl).generate }}
+            - --close
             {{- end }}
             {{- /* The list of an old revision says nothing about the brokers of today. */}}
             {{- if eq $events "pre-rollback" }}
