@@ -81,7 +81,11 @@ struct AvroEncoder: ~Copyable {
     }
 
     private mutating func standard(_ value: ExactJSON, as type: Int) throws(SchemaError) -> ExactJSON {
-        guard self.takesReadable, !self.isDefault else { return value }
+        guard !self.isDefault else { return value }
+        if let text = value.string, self.types[type].mayBeNumber(text.utf8) {
+            throw self.types[type].ambiguity(of: Array(text.utf8))
+        }
+        guard self.takesReadable else { return value }
         let converted = try self.types[type].standardValue(of: value, &self.steps)
         return converted ?? value
     }
@@ -139,7 +143,7 @@ struct AvroEncoder: ~Copyable {
         let path: AvroPath
     }
 
-    /// Takes the branch that the wrapper names, or else the first one that fits. Readable values are tried last.
+    /// Takes the branch that the wrapper names, or else the only one that fits. Readable values are tried last.
     private mutating func writeUnion(_ value: ExactJSON, as type: Int, depth: Int) throws(SchemaError) {
         let branches = self.types[type].children
         // The first failure says more than "no branch fits", above all for an optional record.
@@ -154,27 +158,59 @@ struct AvroEncoder: ~Copyable {
         if value == .null, let position = self.types[type].positions[ExactText("null")] {
             return self.output.writeVarlong(Int64(position))
         }
-        var readable: [(position: Int, branch: Int)] = []
+        var standard: [Int] = []
+        var readable: [Int] = []
         for (position, branch) in branches.enumerated() {
-            let kind = self.types[branch].kind
             if self.types[branch].name != nil { try self.steps.spend() }
+            if self.types[branch].logical != nil, let text = value.string { try self.spend(on: text) }
             if self.takesReadable, !self.isDefault, self.types[branch].isReadable(value) {
-                readable.append((position, branch))
-                continue
+                readable.append(position)
+            } else if self.isCandidate(branch, of: type, for: value) {
+                standard.append(position)
             }
-            guard kind.hasShape(of: value) else { continue }
-            // A float would round a number that the union can hold with more digits.
-            if kind == .float, !self.isDefault, self.types[type].positions[ExactText("double")] != nil { continue }
-            guard let misfit = try self.attempt(value, as: branch, position: position, depth: depth) else { return }
-            first = first ?? misfit
         }
-        for (position, branch) in readable {
-            guard let misfit = try self.attempt(value, as: branch, position: position, depth: depth) else { return }
-            first = first ?? misfit
+        for positions in [standard, readable] {
+            if try self.writeOnlyFit(value, among: positions, of: type, depth: depth, first: &first) { return }
         }
         guard let first else { throw SchemaError(.invalidData, "no branch of the union fits \(value.summary)") }
         self.path = first.path
         throw first.error
+    }
+
+    private func isCandidate(_ branch: Int, of union: Int, for value: ExactJSON) -> Bool {
+        let kind = self.types[branch].kind
+        guard kind.hasShape(of: value) else { return false }
+        guard !self.isDefault else { return true }
+        let positions = self.types[union].positions
+        // A float would round a number that the union can hold with more digits.
+        if kind == .float, positions[ExactText("double")] != nil { return false }
+        guard let text = value.string, positions[ExactText("string")] != nil else { return true }
+        return !self.types[branch].mayBeNumber(text.utf8)
+    }
+
+    /// Returns false if none of the branches fits, and throws `ambiguous` if two do. A default takes the first that fits,
+    /// and so does a number that means the same in all of them.
+    private mutating func writeOnlyFit(
+        _ value: ExactJSON, among positions: [Int], of union: Int, depth: Int, first: inout Misfit?
+    ) throws(SchemaError) -> Bool {
+        let branches = self.types[union].children
+        var takesFirst = self.isDefault
+        if case .number = value, positions.allSatisfy({ self.types[branches[$0]].logical == nil }) { takesFirst = true }
+        var taken: Int?
+        for position in positions {
+            if let misfit = try self.attempt(value, as: branches[position], position: position, depth: depth) {
+                first = first ?? misfit
+            } else if let taken {
+                let forms = [taken, position].map { "{\"\(self.types[branches[$0]].label.excerpt)\": ...}" }
+                throw SchemaError(
+                    .ambiguous, "\(value.summary) fits several branches of the union; write \(forms[0]) or \(forms[1])")
+            } else if takesFirst {
+                return true
+            } else {
+                taken = position
+            }
+        }
+        return taken != nil
     }
 
     /// Writes a value as a branch and returns nil, or leaves the output unchanged.

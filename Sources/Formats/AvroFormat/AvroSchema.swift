@@ -98,7 +98,7 @@ package struct AvroSchema: ParsedSchema {
     /// The payload for a value in Avro's JSON encoding. The value of a union may lack its wrapper, and a field with a
     /// default may be missing. A decimal may be a number, and a date, a time or a UUID may be text.
     ///
-    /// - Throws: `invalidData` or `tooLarge`.
+    /// - Throws: `invalidData`, `ambiguous` or `tooLarge`.
     package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
         // Readable values come second, so that they never change which branch of a union standard JSON takes.
         do {

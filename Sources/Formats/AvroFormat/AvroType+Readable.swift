@@ -57,7 +57,17 @@ extension AvroType {
         return .number(String(count))
     }
 
-    /// Refuses bytes that a decimal cannot have. Such bytes are usually a number in quotes.
+    /// Whether the stored bytes of a decimal also read as a number in quotes.
+    func mayBeNumber(_ bytes: some Collection<UInt8>) -> Bool {
+        guard self.kind != .record, self.isReadable(.number("0")), bytes.contains(where: { $0 &- 0x30 < 10 }) else {
+            return false
+        }
+        let bare = bytes.filter { $0 != UInt8(ascii: ",") && $0 != UInt8(ascii: " ") }
+        return bare.allSatisfy { "0123456789+-.eE".utf8.contains($0) }
+            && Double(String(decoding: bare, as: UTF8.self)) != nil
+    }
+
+    /// Refuses bytes that a decimal cannot have.
     func checkDecimal(_ bytes: [UInt8], _ budget: inout Budget) throws(SchemaError) {
         guard case .decimal? = self.logical else { return }
         let advice = "a string stands for the stored bytes, so write the decimal as a number without quotes"
@@ -70,6 +80,21 @@ extension AvroType {
         guard Int64(digitCount) <= precision else {
             throw SchemaError(.invalidData, "the value has more than \(precision) digits; \(advice)")
         }
+    }
+
+    /// The refusal of bytes for which `mayBeNumber` holds.
+    func ambiguity(of bytes: [UInt8]) -> SchemaError {
+        var stored = "a decimal"
+        if case .decimal(let scale)? = self.logical {
+            var writer = JSONWriter()
+            bytes.withUnsafeBytes { LogicalValue.decimal($0, scale: scale).write(to: &writer) }
+            stored = String(decoding: writer.bytes, as: UTF8.self).excerpt
+        }
+        let text = String(decoding: bytes, as: UTF8.self).excerpt
+        return SchemaError(
+            .ambiguous,
+            "the string '\(text)' can mean that number, or the stored bytes of \(stored); "
+                + "write the one that you mean as a number without quotes")
     }
 
     private var hasReadableSize: Bool { self.kind != .fixed || (1...LogicalValue.decimalBytesMax).contains(self.size) }

@@ -5,6 +5,8 @@ package struct SchemaError: Error, Equatable, Sendable, CustomStringConvertible 
         case invalidSchema
         /// The bytes or the JSON do not fit the schema.
         case invalidData
+        /// The bytes or the JSON can mean two things.
+        case ambiguous
         /// One of the `SchemaLimits` is exceeded.
         case tooLarge
     }

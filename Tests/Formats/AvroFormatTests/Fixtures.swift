@@ -29,6 +29,7 @@ func enumeration(_ symbols: String) -> String { "{'type':'enum','name':'E','symb
 
 let invalidSchema = SchemaError(.invalidSchema, "")
 let invalidData = SchemaError(.invalidData, "")
+let ambiguous = SchemaError(.ambiguous, "")
 let tooLarge = SchemaError(.tooLarge, "")
 
 let linkedList = record("L", "v:'int'", "next:['null','L']")

@@ -7,12 +7,12 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
 @Suite struct LogicalTypeTests {
     /// A type, a value in the standard JSON, and the readable value.
     static let values: [(String, String, String)] = [
-        (decimal(scale: 2), "'12'", "125.94"),
+        (decimal(scale: 2), "'1a'", "126.41"),
         ("{'type':'fixed','name':'F','size':1,'logicalType':'decimal','precision':2}", "'ÿ'", "-1"),
         ("{'type':'bytes','logicalType':'big-decimal'}", #"'\u000412\u0002'"#, "1259.4"),
         (
             "{'type':'bytes','connect.name':'org.apache.kafka.connect.data.Decimal','connect.parameters':{'scale':'3'}}",
-            "'12'", "12.594"
+            "'1a'", "12.641"
         ),
         (
             record("io.debezium.data.VariableScaleDecimal", "scale:'int'", "value:'bytes'"), "{'scale':2,'value':'12'}",
@@ -63,11 +63,37 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
         let parsed = try schema(small)
         #expect(try parsed.encoded("'c'") == [99])
         #expect(try parsed.encoded(#"'ÿÿ\u009d'"#) == [0xFF, 0xFF, 0x9D])
-        for text in ["d", #"\u009c"#, #"ÿ\u0000"#, "125.94", String(repeating: "1", count: 200)] {
+        for text in ["d", #"\u009c"#, #"ÿ\u0000"#, "125.9x", String(repeating: "x", count: 200)] {
             #expect(throws: invalidData) { try parsed.encoded("'\(text)'") }
         }
         #expect(try schema("[\(small),'string']").encoded("'d'") == [2, 2, 100])
         #expect(try schema(record("R", "a:\(small),'default':'d'")).encoded("{}") == [2, 100])
+    }
+
+    @Test(
+        "Refuses a number in quotes, whose characters are bytes too",
+        arguments: ["125.94", "7", "-1", "1,000.5", " 1e3"])
+    func refusesQuotedNumbers(text: String) throws {
+        let wide = "{'type':'bytes','logicalType':'decimal','precision':38,'scale':2}"
+        let fixed = "{'type':'fixed','name':'F','size':\(text.utf8.count),'logicalType':'decimal','precision':2}"
+        for type in [wide, fixed, "['null',\(wide)]", "{'type':'bytes','logicalType':'big-decimal'}"] {
+            #expect(throws: ambiguous) { try schema(type).encoded("'\(text)'") }
+        }
+        #expect(throws: ambiguous) { try schema("['string',\(wide)]").encoded("{'bytes':'\(text)'}") }
+        let mixed = try schema("[\(wide),'string']")
+        #expect(try mixed.decoded(mixed.encoded("'\(text)'")) == json("{'string':'\(text)'}"))
+        #expect(try schema("'bytes'").encoded("'\(text)'") == Array(text.utf8))
+    }
+
+    @Test("The refusal of a number in quotes says how to write each meaning")
+    func namesBothMeanings() throws {
+        let parsed = try schema(record("R", "paid:{'type':'bytes','logicalType':'decimal','precision':38,'scale':2}"))
+        let error = #expect(throws: ambiguous) { try parsed.encoded("{'paid':'125.94'}") }
+        #expect(
+            error?.message
+                == "at paid: the string '125.94' can mean that number, or the stored bytes of 540917103475.72; "
+                + "write the one that you mean as a number without quotes")
+        #expect(try parsed.encoded("{'paid':540917103475.72}") == [12] + Array("125.94".utf8))
     }
 
     @Test(

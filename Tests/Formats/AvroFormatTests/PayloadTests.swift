@@ -52,6 +52,20 @@ import Testing
     }
 
     @Test(
+        "Refuses a value without a wrapper that fits two branches, and names their wrappers",
+        arguments: [
+            (record("Paid", "id:'int'"), record("Refunded", "id:'int'"), "{'id':1}", "Paid", "Refunded"),
+            ("'bytes'", "'string'", "'é'", "bytes", "string"),
+            ("{'type':'int','logicalType':'date'}", "'long'", "1", "int", "long"),
+        ])
+    func refusesTwoFits(one: String, other: String, value: String, first: String, second: String) throws {
+        let union = try schema("['null',\(one),\(other)]")
+        let error = #expect(throws: ambiguous) { try union.encoded(value) }
+        #expect(error?.message.hasSuffix(json("write {'\(first)': ...} or {'\(second)': ...}")) == true)
+        #expect(try [first, second].map { try union.encoded("{'\($0)':\(value)}")[0] } == [2, 4])
+    }
+
+    @Test(
         "An error names its path",
         arguments: [
             (linkedList, "{'v':1,'next':{'v':2,'next':null,'w':3}}", "at next.w: record 'L' has no such field"),
