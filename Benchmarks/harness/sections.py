@@ -144,7 +144,7 @@ SECTIONS = [
         Figure("grey-disk", "a leader's disk hangs for {p.grey_seconds} s: until acks=all succeeds", "s", 2, None, 0.1),
         Figure("grey-peers", "a leader is cut off from the other brokers: until acks=all succeeds", "s", 2, None, 0.1),
         Figure("grey-lost", "hung disk and cut-off leader: lost records", "", 0, 0),
-        Figure("stock-producer", "frozen leader: longest pause of a default librdkafka producer", "s", 2, None, 0.06),
+        Figure("stock-producer", "frozen leader: longest pause of an idempotent librdkafka producer", "s", 2, None, 0.06),
         Figure("stock-consumer", "frozen leader: longest pause of a default librdkafka consumer", "s", 2, None, 0.06),
         Figure("java-consumer", "frozen leader: longest pause of a default Java consumer", "s", 2, None, 0.1),
     ]),

@@ -1,4 +1,4 @@
-"""A librdkafka client with default configs for `apus chaos run --client`: prints the partition of each record.
+"""A librdkafka client with default timeouts for `apus chaos run --client`: prints the partition of each record.
 
 usage: stock_client.py produce|consume SERVERS
 """
@@ -23,7 +23,7 @@ def produce(servers: str) -> None:
     """Writes to a topic of its own, because the run checks every record of its topics."""
     admin = AdminClient({"bootstrap.servers": servers})
     admin.create_topics([NewTopic("stock", PARTITIONS, 3)])["stock"].result()
-    producer = Producer({"bootstrap.servers": servers})
+    producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True})
     for number in itertools.count():
         producer.produce("stock", b"record", partition=number % PARTITIONS, on_delivery=delivered)
         producer.poll(0)

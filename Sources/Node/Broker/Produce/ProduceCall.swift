@@ -188,9 +188,7 @@ struct ProduceCall {
         switch lookup {
         case .here(let partition):
             guard let steering = self.handler.steering.whereNeeded,
-                steering.refusesProduce(
-                    to: partition, on: self.request.connection,
-                    mayNudge: self.message.acks != 0 && self.writer == .client)
+                steering.refusesProduce(to: partition, on: self.request.connection, mayNudge: self.mayNudge(at: place))
             else { return partition }
             error = .notLeaderOrFollower
         case .missing(let code):
@@ -198,6 +196,12 @@ struct ProduceCall {
         }
         self.holdBackSuccessors(of: place, with: error)
         throw ProduceRefusal.code(error)
+    }
+
+    /// Later batches may be on their way. Only their sequence numbers keep them from passing a refused batch.
+    private func mayNudge(at place: ProducePlace) -> Bool {
+        let records = self.message.topicData[place.topic].partitionData[place.partition].records
+        return self.message.acks != 0 && self.writer == .client && records.uncheckedHeader?.hasProducerID == true
     }
 
     /// The producer will send a refused batch again, so its next batches must not pass the refused batch.

@@ -301,6 +301,19 @@ struct FailoverScenarios {
         }
     }
 
+    @Test(
+        "Only an idempotent producer is told to ask for metadata, because another one's batches could pass each other")
+    func nudgeOfProducers() throws {
+        try Scenario.run(self.split) { s in
+            let events = try self.events(s, on: [2, 1, 3])
+            try s.inflict(.pause(1))
+            _ = try self.failover(s, of: events, from: 1)
+            try s.pass(.milliseconds(200))
+            #expect(try s.result(of: s.beginWrite(to: events, at: 2)) == .noError)
+            #expect(try s.result(of: s.beginWrite(s.idempotentBatch(), to: events, at: 2)) == .notLeaderOrFollower)
+        }
+    }
+
     @Test("A broker that is cut off sends its clients away, except from partitions that only it has")
     func isolatedBroker() throws {
         try Scenario.run(self.split) { s in
