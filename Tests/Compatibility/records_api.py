@@ -85,6 +85,15 @@ def register(cluster, subject, *schemas):
     return answer[1]["id"]
 
 
+def register_as(cluster, subject, schema, schema_id, user="admin"):
+    """Imports a schema with an id, which another context may have too. `user` becomes the creator of the subject."""
+    name = urllib.parse.quote(subject, safe="")
+    assert call(cluster, "PUT", f"/mode/{name}", {"mode": "IMPORT"}, force="true")[0] == 200
+    body = {"schema": schema, "id": schema_id}
+    wait_until(lambda: call(cluster, "POST", f"/subjects/{name}/versions", body, user)[0] == 200, 20, f"{user} imports {subject}")
+    assert call(cluster, "DELETE", f"/mode/{name}")[0] == 200
+
+
 def records_path(cluster, name):
     return f"/v3/clusters/{cluster.id}/topics/{name}/records"
 

@@ -83,6 +83,13 @@ def fresh(prefix="name"):
     return f"{prefix}{next(NAMES)}"
 
 
+def take(registry, versions, prefix=""):
+    """Imports versions with their ids."""
+    return registry("POST", "/apus/v1/schemas/import", {"versions": [
+        schema | {"subject": prefix + name, "version": number, "id": schema_id, "deleted": deleted}
+        for name, number, schema_id, schema, deleted in versions]})
+
+
 def new_topic(cluster, config=None, name=None, replicas=3):
     name = name or fresh("topic")
     create_topic(cluster.admin, NewTopic(name, 1, replicas, config=config or {}))

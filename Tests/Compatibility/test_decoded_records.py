@@ -15,7 +15,20 @@ from confluent_kafka.serialization import MessageField
 from order_schemas import FIELDS, LARGE, REGISTRY, SCHEMAS, Serializers, avro_record, schema_id, standard_json
 from proxy import url_of
 from records import produce, read_to_end
-from records_api import MANAGEMENT, allow, call, get, pages, post, records_path, refusal, register, started, topic
+from records_api import (
+    MANAGEMENT,
+    allow,
+    call,
+    get,
+    pages,
+    post,
+    records_path,
+    refusal,
+    register,
+    register_as,
+    started,
+    topic,
+)
 from secured import AUTHORIZER, SecuredCluster
 
 pytestmark = pytest.mark.http
@@ -271,11 +284,10 @@ def test_what_does_not_decode_stays_bytes_and_a_header_can_name_the_schema(clust
 
 def test_the_context_of_a_tenant_counts_for_an_operator_only_if_the_tenant_writes_the_topic(cluster):
     name = topic(cluster)
-    register(cluster, f"{name}-unrelated-value", '"long"')
+    known = register(cluster, f"{name}-unrelated-value", '"long"')
     subject, body = f":.{name}:{name}-value", {"schema": avro_record({"name": "refunded", "type": "int"})}
     allow(cluster, ResourceType.TOPIC, subject.removesuffix("-value"), AclOperation.WRITE)
-    wait_until(lambda: call(cluster, "POST", f"/subjects/{subject}/versions", body, "alice")[0] == 200, 20, "the ACL applies")
-    known = call(cluster, "GET", f"/subjects/{subject}/versions/1")[1]["id"]
+    register_as(cluster, subject, body["schema"], known, "alice")
     produce(cluster.client, name, [struct.pack(">bib", 0, known, 100)])
 
     def uses():
@@ -285,7 +297,7 @@ def test_the_context_of_a_tenant_counts_for_an_operator_only_if_the_tenant_write
 
     assert uses() == [False] * 4
     # The tenant may have had Write when the record was produced.
-    assert "may mean another schema" in decoded(cluster, name)[0]["warning"]
+    assert "means different schemas" in decoded(cluster, name)[0]["error"]
     allow(cluster, ResourceType.TOPIC, name, AclOperation.WRITE)
     wait_until(lambda: all(uses()), 20, "the subject of the topic's writer counts")
 
@@ -398,72 +410,76 @@ def test_base64_without_a_type_stays_binary_if_the_schema_refuses_it(cluster, ki
     assert [each.value() for each in read_to_end(cluster.client, name)[0]] == [b"key"]
 
 
-def test_a_subject_with_topic_and_record_chooses_the_context_and_a_second_context_is_reported(cluster):
+def test_a_decimal_in_quotes_is_refused_with_both_meanings(cluster):
     name = topic(cluster)
-    register(cluster, f"{name}-unrelated-value", '"long"')
-    known = register(cluster, f":.a{name}:{name}-shop.Order", avro_record({"name": "quantity", "type": "long"}))
-    produce(cluster.client, name, [struct.pack(">bib", 0, known, 14)])
-    assert [(each["data"], each.get("warning")) for each in decoded(cluster, name)] == [({"quantity": 7}, None)]
-    assert consumed(cluster, name, "--where", "quantity == 7") == ['{"quantity":7}']
-    assert register(cluster, f":.b{name}:{name}-shop.Order", avro_record({"name": "price", "type": "long"})) == known
-    wait_until(lambda: "warning" in decoded(cluster, name)[0], 20, "the broker knows the second context")
-    assert "'.b" in get(cluster, "records", topic=name, where="price == 7")["warning"]
-    assert "'.b" in get(cluster, f"schemas/bundles/{known}", subject=f"{name}-value")["warning"]
-    produce(cluster.client, name, [struct.pack(">bib", 0, known, 14)])
-    for node in 1, 2:
-        wait_until(lambda node=node: "warning" in decoded(cluster, name, node=node)[0], 20, "each broker knows the second context")
+    register(cluster, f"{name}-value", json.dumps({"type": "bytes", "logicalType": "decimal", "precision": 18, "scale": 2}))
+    # The second one is valid Base64 too.
+    results = post(cluster, name, *({"value": {"data": data}} for data in ("125.94", "1259", 125.94)))
+    assert [result["error_code"] for result in results] == [422, 422, 200]
+    assert "stored bytes of 540917103475.72" in results[0]["message"]
+    assert [each["data"] for each in decoded(cluster, name, style="readable")] == [125.94]
+
+
+def test_two_contexts_of_a_topic_get_different_ids(cluster):
+    name = topic(cluster)
+    ids = [register(cluster, f":.{field}{name}:{name}-value", avro_record({"name": field, "type": "long"}))
+           for field in ("paid", "refunded")]
+    produce(cluster.client, name, [struct.pack(">bib", 0, known, 14) for known in ids])
+    assert [each["data"] for each in decoded(cluster, name)] == [{"paid": 7}, {"refunded": 7}]
+
+
+def test_a_subject_with_topic_and_record_chooses_the_context_and_a_second_context_is_refused(cluster):
+    name = topic(cluster)
+    known = register(cluster, f"{name}-unrelated-value", '"long"')
+    register_as(cluster, f":.a{name}:{name}-shop.Order", avro_record({"name": "quantity", "type": "long"}), known)
+    produce(cluster.client, name, [struct.pack(">bib", 0, known, 14)] * 2)
+    wait_until(lambda: [each.get("data") for each in decoded(cluster, name)] == [{"quantity": 7}] * 2, 20, "the broker knows the context")
+    assert consumed(cluster, name, "--where", "quantity == 7") == ['{"quantity":7}'] * 2
+    register_as(cluster, f":.b{name}:{name}-shop.Order", avro_record({"name": "price", "type": "long"}), known)
+    for node in range(3):
+        wait_until(lambda node=node: "data" not in decoded(cluster, name, node=node)[0], 20, "each broker knows the second context")
+    assert "'.b" in decoded(cluster, name)[0]["error"]
+    page = get(cluster, "records", topic=name, where="quantity == 7")
+    assert (page["records"], page["incomplete"], "'.b" in page["warning"]) == ([], True, True)
+    assert post(cluster, name, {"value": {"schema_id": known, "data": {"quantity": 7}}})[0]["error_code"] == 409
     shell = Shell(cluster.program, "-b", cluster.plain, "--command-config", cluster.client_file("admin"))
-    for options, count in (["--decode"], 2), (["--where", "quantity == 8"], 0):
+    for options in ["--decode"], ["--where", "quantity == 7"]:
         result = shell.run(f"consume --topic {name} --from-beginning --exit-at-end", *options)
-        assert result.stdout.splitlines() == ['{"quantity":7}'] * count
-        assert result.stderr.count("may be misread") == 1 and "first at offset 0" in result.stderr and "'.b" in result.stderr
+        assert "quantity" not in result.stdout and "offset 0 is not decoded" in result.stderr and "'.b" in result.stderr
 
 
-def test_an_ambiguous_id_that_a_registry_client_reads_is_a_finding(apus, request):
-    configs = [AUTHORIZER, "super.users=User:admin", REGISTRY, "apus.inspection.enable=true", "apus.inspection.interval.ms=5000"]
-    with started(SecuredCluster, apus, request, "SASL_PLAINTEXT", configs) as own:
+def test_an_ambiguous_id_is_refused_unless_the_subject_of_the_request_has_it(apus, request):
+    with started(SecuredCluster, apus, request, "SASL_PLAINTEXT", [AUTHORIZER, "super.users=User:admin", REGISTRY]) as own:
+        def statuses():
+            return [call(own, "GET", "/schemas/ids/1", subject=f"{name}-value")[0] for name in names]
+
         names = [topic(own, name=name) for name in ("clear", "former", "moved", "twice", "default")]
         register(own, "default-value", '"long"')
         for name in "clear", "moved", "twice", "default":
-            register(own, f":.a:{name}-value", '"int"')
-        register(own, ":.b:twice-value", '"string"')
+            register_as(own, f":.a:{name}-value", '"int"', 1)
+        register_as(own, ":.b:twice-value", '"string"', 1)
         for name in "former", "moved":
             allow(own, ResourceType.TOPIC, f":.c:{name}", AclOperation.WRITE)
-            path = f"/subjects/:.c:{name}-value/versions"
-            wait_until(lambda path=path: call(own, "POST", path, {"schema": '"bytes"'}, "alice")[0] == 200, 20, "the ACL applies")
-
-        def reported():
-            for name in names:
-                assert call(own, "GET", "/schemas/ids/1", subject=f"{name}-value")[0] == 200
-            findings = json.dumps(call(own, "GET", "/apus/v1/findings"))
-            return [name for name in names if "ambiguous-schema" in findings and f"\"topic '{name}'\"" in findings]
-
-        wait_until(lambda: reported() == names[1:], 120, "the finding names the ambiguous topics", pause=0.5)
-        # The creator of a subject of RecordNameStrategy may have had Write too.
-        name = topic(own, name="unnamed")
-        produce(own.client, name, [struct.pack(">bib", 0, 1, 100)])
-        allow(own, ResourceType.TOPIC, ":.c:shop.Order", AclOperation.WRITE)
-        path = "/subjects/:.c:shop.Order/versions"
-        wait_until(lambda: call(own, "POST", path, {"schema": '"bytes"'}, "alice")[0] == 200, 20, "the ACL applies")
-        assert "warning" not in decoded(own, name)[0]
-        allow(own, ResourceType.TOPIC, name, AclOperation.DESCRIBE)
-        wait_until(lambda: "warning" in decoded(own, name)[0], 20, "the read warns of the other context")
-        # So may the creator of a subject that contradicts the one in the default context.
-        name = topic(own, name="both")
-        framed = struct.pack(">bib", 0, register(own, "both-value", '"long"'), 100)
-        produce(own.client, name, [framed])
-        allow(own, ResourceType.TOPIC, ":.c:both", AclOperation.WRITE)
-        path = "/subjects/:.c:both-value/versions"
-        wait_until(lambda: call(own, "POST", path, {"schema": '"bytes"'}, "alice")[0] == 200, 20, "the ACL applies")
-        assert "warning" not in decoded(own, name)[0]
-        allow(own, ResourceType.TOPIC, name, AclOperation.DESCRIBE)
-        wait_until(lambda: "warning" in decoded(own, name)[0], 20, "the read warns of the former writer")
+            register_as(own, f":.c:{name}-value", '"bytes"', 1, "alice")
+        wait_until(lambda: statuses() == [200, 409, 409, 409, 200], 20, "the broker knows all subjects")
+        assert call(own, "GET", "/contexts/.b/schemas/ids/1", subject="twice-value")[1]["schema"] == '"string"'
+        # The creator of a subject of RecordNameStrategy may have had Write too, and so may the creator of a subject that
+        # contradicts the one in the default context.
+        register_as(own, "both-value", '"long"', 1)
+        for name, subject in ("unnamed", ":.c:shop.Order"), ("both", ":.c:both-value"):
+            topic(own, name=name)
+            produce(own.client, name, [struct.pack(">bib", 0, 1, 100)])
+            allow(own, ResourceType.TOPIC, subject.removesuffix("-value"), AclOperation.WRITE)
+            register_as(own, subject, '"bytes"', 1, "alice")
+            assert decoded(own, name)[0]["data"] == 50
+            allow(own, ResourceType.TOPIC, name, AclOperation.DESCRIBE)
+            wait_until(lambda name=name: "data" not in decoded(own, name)[0], 20, "the read refuses the id")
 
 
-def test_message_indexes_that_a_map_may_have_shifted_are_reported(cluster):
+def test_message_indexes_that_a_map_may_have_shifted_are_refused(cluster):
     name = topic(cluster)
     schema = 'syntax = "proto3"; message A { map<string, string> m = 1; message Paid { int32 paid = 1; } message Refund {} }'
     post(cluster, name, *({"value": {"type": "PROTOBUF", "schema": schema, "message": message, "data": {}}}
                           for message in ("A", "A.Paid", "A.Refund")))
-    assert ["warning" in each for each in decoded(cluster, name)] == [False, False, True]
+    assert ["data" in each for each in decoded(cluster, name)] == [True, True, False]
     assert "Paid" in get(cluster, "records", topic=name, where="paid == 5")["warning"]

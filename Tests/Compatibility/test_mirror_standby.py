@@ -13,7 +13,7 @@ from confluent_kafka.admin import AdminClient
 from live_copy import copy_live
 from managed import MANAGEMENT
 from mirrors import Mirror, mirroring_broker, numbered
-from registries import ENABLED, Registry, avro
+from registries import ENABLED, Registry, avro, take
 from topics import set_config
 
 pytestmark = pytest.mark.http
@@ -167,7 +167,9 @@ def test_a_record_waits_if_a_source_with_an_older_disk_uses_its_id_again(mirror,
     source.node.start()
     source.registry.await_leader()
 
-    assert write(source, other, REFUNDED) == lost
+    # Apus itself repeats no id, but another registry may.
+    take(source.registry, [(f"{other}-value", 1, lost, REFUNDED, False)])
+    source.write(other, [framed(lost)])
 
     wait_until(lambda: mirror.target.offsets(other) == [1] or "belongs to another schema" in (mirror.status(other)["problem"] or ""),
                15, "the record has reached the mirror", pause=0.3)
@@ -216,7 +218,7 @@ def test_a_record_comes_with_the_subject_that_chooses_its_context(mirror, is_for
         mirror.source.write("_schemas", [{"key": json.dumps(key | {"keytype": "SCHEMA"}), "value": json.dumps(key | schema | {"id": 1})}
                                          for key, schema in versions])
     else:
-        assert {mirror.source.registry.register(subject, schema) for subject, schema in schemas.items()} == {1}
+        take(mirror.source.registry, [(subject, 1, 1, schema, False) for subject, schema in schemas.items()])
 
     mirror.source.write(topic, [framed(1)])
 

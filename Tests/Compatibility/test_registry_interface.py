@@ -10,7 +10,7 @@ from confluent_kafka.schema_registry import Schema, SchemaRegistryClient, Schema
 from confluent_kafka.schema_registry.avro import AvroDeserializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 from records import produce
-from registries import avro, compact, framed, fresh, new_topic, protobuf, referring, registry_node
+from registries import avro, compact, framed, fresh, new_topic, protobuf, referring, registry_node, take
 
 PART = avro("Part")
 ORDER = referring(avro("Order", part="Part"), "Part", "part")
@@ -100,14 +100,8 @@ def client(node):
     return SchemaRegistryClient({"url": f"http://127.0.0.1:{node.registry.port}"})
 
 
-def take(registry, versions, prefix=""):
-    return registry("POST", "/apus/v1/schemas/import", {"versions": [
-        schema | {"subject": prefix + name, "version": number, "id": schema_id, "deleted": deleted}
-        for name, number, schema_id, schema, deleted in versions]})
-
-
 def response(registry, route, option=""):
-    """The status and the text of the response in a new context with `VERSIONS`, without the name of the context."""
+    """The status and the text of the response in a new context with `VERSIONS`, without the context's name and a new id."""
     context, (method, path), body = fresh(".table"), route.line.split(), route.body
     take(registry, VERSIONS, f":{context}:")
     registry("PUT", f"/config/:{context}:part", {"compatibility": "FULL"})
@@ -117,8 +111,9 @@ def response(registry, route, option=""):
         body = body | {name: json.loads(value)}
     elif option:
         path += ("&" if "?" in path else "?") + option
+    new_id = registry.get(f"/contexts/{context}/schemas/ids/2", fetchMaxId="true")["maxId"] + 1
     status, result = registry.request(method, f"/contexts/{context}{path}", body)
-    return status, compact(result).replace(context, "CONTEXT")
+    return status, compact(result).replace(context, "CONTEXT").replace(f'"id":{new_id},', '"id":NEW,')
 
 
 @pytest.mark.parametrize("route", ROUTES, ids=lambda route: route.line)

@@ -7,7 +7,7 @@ import struct
 import urllib.parse
 
 import pytest
-from cluster import Cluster, log, wait_until
+from cluster import Cluster, wait_until
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AclOperation, ResourceType
 from confluent_kafka.serialization import MessageField
@@ -15,7 +15,7 @@ from kafka.partitioner.default import murmur2
 from order_schemas import LARGE, REGISTRY, SCHEMAS, Serializers, avro_record, schema_id, standard_json
 from proxy import url_of
 from records import produce, read_to_end
-from records_api import MANAGEMENT, NAMES, allow, call, connect, get, headers, post, started, topic
+from records_api import MANAGEMENT, NAMES, allow, call, get, post, register, register_as, started, topic
 from secured import AUTHORIZER, SecuredCluster
 
 ORDERS = [{"id": LARGE, "name": "Zoë"}, {"id": -1, "name": "订单"}]
@@ -448,43 +448,32 @@ def test_an_instance_reads_on_after_a_broker_is_killed(apus, request, role):
         instance.delete()
 
 
-def fetch_with_warning(instance, name, offset):
-    """The record at an offset, and the warning of its response."""
+def fetch_at(instance, name, offset):
+    """The status and the body of a fetch of one record."""
     instance.post("assignments", listed(name, 0)).post("positions", offsets(name, offset))
-    with connect(instance.cluster) as connection:
-        connection.request("GET", f"{instance.path}/records?timeout=20000&max_bytes=1", None, headers(instance.cluster))
-        response = connection.getresponse()
-        body = json.loads(response.read())
-        assert response.status == 200 and len(body) == 1, body
-        return body[0], response.getheader("Apus-Warning")
+    return call(instance.cluster, "GET", f"{instance.path}/records", timeout=20000, max_bytes=1)
 
 
 @pytest.mark.parametrize("part", ["key", "value"])
-def test_message_indexes_that_a_map_may_have_shifted_are_reported_in_a_header_and_the_log(cluster, part):
+def test_message_indexes_that_a_map_may_have_shifted_are_refused(cluster, part):
     name = topic(cluster)
     schema = 'syntax = "proto3"; message A { map<string, string> m = 1; message Paid {} message Refund {} }'
     post(cluster, name, *({part: {"type": "PROTOBUF", "schema": schema, "message": message, "data": {}}}
                           for message in ("A.Paid", "A.Refund")))
     instance = Instance(cluster, {"format": "protobuf"})
-    assert fetch_with_warning(instance, name, 0)[1] is None
-    start = f"1 of 1 records may be misread, first at offset 1 of {name}-0: in the {part}, "
-    for _ in range(3):
-        record, warning = fetch_with_warning(instance, name, 1)
-        assert record == {"topic": name, "key": None, "value": None, "partition": 0, "offset": 1} | {part: {}}
-        assert warning.startswith(start) and "Paid" in warning
-    wait_until(lambda: start in log(cluster), 20, "the broker logs the warning")
-    assert log(cluster).count(start) == 1
+    assert fetch_at(instance, name, 0)[0] == 200
+    answer = fetch_at(instance, name, 1)
+    assert code(answer) == (422, 42203) and "Paid" in answer[1]["message"]
     instance.delete()
 
 
-def test_an_id_of_two_contexts_is_reported_in_a_header(cluster):
+def test_an_id_of_two_contexts_is_refused(cluster):
     name = topic(cluster)
-    (known,) = {call(cluster, "POST", f"/subjects/:.{context}{name}:{name}-shop.Order/versions",
-                     {"schema": avro_record({"name": field, "type": "long"})})[1]["id"]
-                for context, field in (("a", "quantity"), ("b", "price"))}
+    known = register(cluster, f":.a{name}:{name}-shop.Order", avro_record({"name": "quantity", "type": "long"}))
+    register_as(cluster, f":.b{name}:{name}-shop.Order", avro_record({"name": "price", "type": "long"}), known)
     produce(cluster.client, name, [struct.pack(">bib", 0, known, 14)])
     instance = Instance(cluster, {"format": "avro"})
-    wait_until(lambda: fetch_with_warning(instance, name, 0)[1], 20, "the broker knows the second context")
-    record, warning = fetch_with_warning(instance, name, 0)
-    assert record["value"] == {"quantity": 7} and f"'.b{name}'" in warning
+    wait_until(lambda: fetch_at(instance, name, 0)[0] != 200, 20, "the broker knows the second context")
+    answer = fetch_at(instance, name, 0)
+    assert code(answer) == (422, 42203) and f"'.b{name}'" in answer[1]["message"]
     instance.delete()

@@ -246,26 +246,29 @@ def test_metadata_and_rules_are_stored_and_inherited(registry):
 def test_modes(registry):
     base = f"/contexts/.{fresh()}"
     versions, one, two = f"{base}/subjects/s/versions", avro("R"), avro("R", a=("int", 0))
+    first = registry("POST", versions, one)["id"]
+    given = first + 50
     registry.check(
         (f"POST {versions}", one, 200), (f"PUT {base}/mode", {"mode": "READONLY"}, {"mode": "READONLY"}),
         ("GET /mode", {"mode": "READWRITE"}), (f"GET {base}/mode/s?defaultToGlobal=true", {"mode": "READONLY"}),
         (f"POST {versions}", one, 200), (f"POST {versions}", two, 42205), (f"DELETE {base}/subjects/s", 42205),
         (f"PUT {base}/config/s", {"compatibility": "NONE"}, 42205), (f"PUT {base}/mode/s", {"mode": "IMPORT"}, 42205),
         (f"PUT {base}/mode/s?force=true", {"mode": "IMPORT"}, 200), (f"POST {versions}", two, 42205),
-        (f"POST {versions}", two | {"id": 1}, 42205), (f"POST {versions}", two | {"id": 50, "version": 1}, 42205),
-        (f"POST {versions}", {"schema": '{ "type": "int" }', "id": 50, "version": 7}, 200), (f"GET {versions}", [1, 7]),
+        (f"POST {versions}", two | {"id": first}, 42205), (f"POST {versions}", two | {"id": given, "version": 1}, 42205),
+        (f"POST {versions}", {"schema": '{ "type": "int" }', "id": given, "version": 7}, 200), (f"GET {versions}", [1, 7]),
         (f"DELETE {base}/mode/s", 200), (f"GET {base}/mode/s", 40409), (f"PUT {base}/mode", {"mode": "READWRITE"}, 200))
-    assert registry.get(f"{base}/schemas/ids/50")["schema"] == '{ "type": "int" }'
-    assert registry("POST", f"{base}/subjects/t/versions", two)["id"] == 51
+    assert registry.get(f"{base}/schemas/ids/{given}")["schema"] == '{ "type": "int" }'
+    assert registry("POST", f"{base}/subjects/t/versions", two)["id"] == given + 1
 
 
-def test_a_context_has_its_own_ids_and_config(registry):
+def test_a_context_shares_the_counter_and_has_its_own_config(registry):
     context, schema = fresh("."), avro(fresh(), a="int")
     subject = f":{context}:orders"
-    registry.register(fresh(), avro(fresh()))
-    assert registry.register(subject, schema) == 1
-    for path in f"/schemas/ids/1?subject=:{context}:other", f"/contexts/{context}/schemas/ids/1":
-        assert registry.get(path)["schema"] == schema["schema"] != registry.get("/schemas/ids/1")["schema"]
+    known = registry.register(fresh(), avro(fresh())) + 1
+    assert registry.register(subject, schema) == known
+    for path in f"/schemas/ids/{known}?subject=:{context}:other", f"/contexts/{context}/schemas/ids/{known}":
+        assert registry.get(path)["schema"] == schema["schema"]
+    assert registry.code("GET", f"/schemas/ids/{known}") == 40403
     assert {".", context} <= set(registry.get("/contexts"))
     registry.check(
         (f"GET /subjects?subjectPrefix=:{context}:", [subject]), (f"GET /contexts/{context}/subjects", [subject]),

@@ -176,7 +176,7 @@ def test_no_id_is_handed_out_while_another_registry_runs(node):
 
 
 def fill(registry):
-    """Versions of all kinds. Id 7 is deleted permanently."""
+    """Versions of all kinds. Id 8 is deleted permanently."""
     for subject, schema in [("a/b c", ONE), ("a/b c", TWO), ("carts", referring(avro("Cart", o="Order"), "Order", "a/b c")),
                             ("events", json_schema({"title": "订单"}) | {"metadata": {"properties": {"owner": "shop"}}}),
                             ("old", THREE), (":.eu:a", THREE), ("last", avro("Last")), ("gone", avro("Gone"))]:
@@ -194,7 +194,7 @@ def test_another_registry_is_imported_through_its_api(node, other):
     fill(other.registry)
     assert [imported(node, "--from-url", f"http://127.0.0.1:{other.registry.port}/") for _ in range(2)] == [(7, 2), (0, 0)]
     assert content(node) == content(other)
-    assert node.registry.register("new", avro("New")) == 8
+    assert node.registry.register("new", avro("New")) == 9
 
 
 def test_an_import_from_a_wrong_server_names_the_remedy(node):
@@ -267,7 +267,20 @@ def test_topics_of_other_uses_are_refused(node):
 
 def test_an_export_keeps_the_id_of_a_removed_schema_from_new_ones(node, other):
     exported(node, other)
-    assert other.registry.register("new", avro("New")) > 7
+    assert other.registry.register("new", avro("New")) > 8
+
+
+def test_an_older_copy_of_the_disk_repeats_no_id(apus, tmp_path):
+    with registry_node(apus, tmp_path / "node") as node:
+        ids = [node.registry.await_leader().register("first", ONE)]
+    shutil.copytree(node.folder / "data", tmp_path / "copy")
+    for field in "paid_cents", "refunded_euros":
+        shutil.rmtree(node.folder / "data")
+        shutil.copytree(tmp_path / "copy", node.folder / "data")
+        with serving(node):
+            registry = node.registry.await_leader()
+            ids += [registry.register(subject, avro("Event", **{field: "int"})) for subject in ("events", ":.eu:events")]
+    assert ids[0] == 1 and ids == sorted(set(ids))
 
 
 @pytest.mark.long
@@ -299,5 +312,5 @@ def test_a_restored_registry_has_its_schemas_and_repeats_no_id(apus, tmp_path, r
             assert content(node) == before
             assert registry.code("GET", f"/schemas/ids/{lost[0]}") == 40403
             new = [registry.register(subject, avro(f"New{attempt}")) for subject in ("new", ":.eu:new", ":.us:new")]
-            assert all(one > old + 100_000 for one, old in zip(new, lost)), (attempt, new, lost)
+            assert min(new) > max(lost), (attempt, new, lost)
             lost = new

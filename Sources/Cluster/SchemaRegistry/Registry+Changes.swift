@@ -131,7 +131,10 @@ extension Registry {
             try self.checkIsFree(SchemaKey(id, in: context), for: registration.schema)
             return id
         }
-        if let known = self.ids(withFingerprint: registration.schema.fingerprint, in: context).first { return known }
+        let known = self.ids(withFingerprint: registration.schema.fingerprint, in: context).first {
+            self.has(id: $0, under: registration.subject) || !self.isContested(SchemaKey($0, in: context))
+        }
+        if let known { return known }
         if let obstacle = registration.obstacle, self.mayCollide(registration.subject) {
             throw RegistryError(.notPermitted, obstacle)
         }
@@ -139,8 +142,16 @@ extension Registry {
             precondition(self[SchemaKey(id, in: context)] == nil, "a reserved id has another schema")
             return id
         }
-        guard self.nextID(in: context) < .max else { throw RegistryError(.tooLarge, "The context has used all ids.") }
-        return self.nextID(in: context)
+        guard self.nextID < .max else { throw RegistryError(.tooLarge, "The registry has used all ids.") }
+        return self.nextID
+    }
+
+    /// Whether another context has a different schema with the id. A further subject with it could make more records ambiguous.
+    private func isContested(_ key: SchemaKey) -> Bool {
+        let fingerprint = self[key]?.fingerprint
+        return self.nextIDs.keys.contains { context in
+            self[SchemaKey(key.id, in: context)].map { $0.fingerprint != fingerprint } ?? false
+        }
     }
 
     private func number(for registration: Registration, id: Int32) throws(RegistryError) -> Int32 {
@@ -164,7 +175,7 @@ extension Registry {
             throw RegistryError(
                 .notPermitted,
                 "An imported id may be \(Self.givenIDMax) at most, so that new schemas find higher ones. "
-                    + "Keep the other registry for id \(key.id), and mirror its records without --schemas.")
+                    + "Keep the other registry for id \(key.id), and mirror its records with --no-schemas.")
         }
         guard let known = self[key], known.fingerprint != schema.fingerprint, known.guid != schema.guid else { return }
         throw RegistryError(

@@ -1,6 +1,6 @@
 import ApusCore
 
-// Each context counts its own ids, and a record names no context. So the subjects with an id decide what the id means.
+// Imported ids can repeat in several contexts, and a record names no context. So the subjects with an id decide what the id means.
 
 extension Registry {
     /// The schema that an id means to the readers of a subject. The first of these that has the id wins:

@@ -19,7 +19,9 @@ package struct Registry: Sendable {
     private(set) var settings = PersistentDictionary<Subject, RegistrySettings>()
     private(set) var nextIDs = PersistentDictionary<ExactText, Int32>()
     /// Nil until the first leader has written it.
-    private(set) var floor: (id: Int32, epoch: LeaderEpoch)?
+    private(set) var floor: (id: Int32, epoch: LeaderEpoch, lead: Int32)?
+    /// The id that the next new schema gets, in any context.
+    package private(set) var nextID: Int32 = 1
     private(set) var usage = RegistryUsage()
     /// The offset after the last applied record.
     package private(set) var endOffset: Offset = 0
@@ -99,11 +101,11 @@ package struct Registry: Sendable {
     /// The schemas that refer to a version, in no order.
     package func referrers(of version: VersionKey) -> some Sequence<SchemaKey> { self.referrers[version] }
 
-    /// The id that the next new schema of a context gets.
-    package func nextID(in context: ExactText) -> Int32 { max(self.nextIDs[context] ?? 1, self.floorID) }
-
     /// No new schema gets a lower id. It leaps after records may have been lost.
     package var floorID: Int32 { self.floor?.id ?? 1 }
+
+    /// See `IDClock`.
+    var lead: Int64 { Int64(self.floor?.lead ?? 0) }
 
     /// The number of versions and settings, and the bytes of the schemas.
     package var size: (count: Int, bytes: Int) { (self.usage.total.count, self.usage.total.bytes) }
@@ -213,8 +215,12 @@ package struct Registry: Sendable {
         case .version(let key, let value, _):
             self.set(value.map { SubjectVersion(key.number, id: $0.id, isDeleted: $0.isDeleted) }, as: key, at: offset)
         case .settings(let scope, let settings, _): self.settings[scope] = settings
-        case .nextID(let context, let id, _): self.nextIDs[context] = id
-        case .floor(let id, let epoch): self.floor = (id, epoch)
+        case .nextID(let context, let id, _):
+            self.nextIDs[context] = id
+            self.nextID = max(self.nextID, id)
+        case .floor(let id, let epoch, let lead):
+            self.floor = (id, epoch, lead)
+            self.nextID = max(self.nextID, id)
         }
     }
 
@@ -255,7 +261,7 @@ package struct Registry: Sendable {
 
     /// Records that make the same registry. Their floor makes the next leader leap, because this one may go on after them.
     package func backupRecords() -> [RegistryRecord] {
-        var records = [RegistryRecord.floor(self.floorID, epoch: .unknown)]
+        var records = [RegistryRecord.floor(self.floorID, epoch: .unknown, lead: self.floor?.lead ?? 0)]
         records += self.nextIDs.sortedKeys().map {
             .nextID(context: $0, self.nextIDs[$0] ?? 1, owner: self.usage.owner(of: .context($0)))
         }

@@ -6,12 +6,13 @@ package import StateMachine
 ///
 /// A response waits until its records and all earlier ones are committed, and each is flushed before that. So an id that a
 /// client has seen survives a power loss of all brokers. If records may be lost all the same, new ids leap over theirs.
+/// Nothing shows that older copies of all disks were put back, so they also leap at each start of the cluster: see `IDClock`.
 ///
 /// An unclean election can also bring back records that were never committed. So an id, chosen or imported, is
 /// reserved in one commit, and gets its schema in the next. No later leader then gives it to another schema.
 ///
 /// The records of a mirror have ids that its source hands out unseen. So from the creation of a mirror on, new ids stay more than a
-/// million above all imported ones. They begin at this registry's lane within a million, because the source leaps by whole millions.
+/// million above all imported ones. Their line is in this registry's lane, so both sites can leap in the same second.
 package struct RegistryCoordinator: CoordinatorMachine {
     /// The response to a call is ready.
     package struct Effect: CoordinatorEffect, Equatable {
@@ -31,6 +32,9 @@ package struct RegistryCoordinator: CoordinatorMachine {
     /// The leader epoch of the last unclean election of the log.
     private var lossEpoch = LeaderEpoch.unknown
     private var isRestored = false
+    /// Whether the log may be an older copy. It ends when this leader has begun the log or moved its ids.
+    private var mayBeCopy = false
+    private let hasMetLeader: Bool
     /// Of the last record. Each leader writes one.
     private var lastEpoch: LeaderEpoch = 0
     /// The offset after the last record of a next id.
@@ -45,17 +49,17 @@ package struct RegistryCoordinator: CoordinatorMachine {
     /// The ids that this leader has reserved and not used. Calls for the same schema share one. Forgetting one leaves a gap.
     private var reservations: [Registry.Fingerprint: (id: Int32, sharedUntil: Instant)] = [:]
 
-    /// Ten times the versions that a registry can hold.
-    private static let leap: Int64 = 1_000_000
-    private static let leapsMax: Int64 = 200
+    /// Of one loss. Each takes 12 days of the clock's ids.
+    private static let leapsMax: Int64 = 10
     private static let reservationsMax = 10_000
     /// A much later call must not get an old id, because an import may have declared it as used without writing a record.
     private static let sharingTime = Interval.seconds(5)
     /// Far from the ids of a registry without mirrors.
     private static let lanes: Range<Int64> = 200_000..<900_000
-    private static let startOf2026 = Timestamp(1_767_225_600_000)
 
-    package init() {}
+    /// - Parameter hasMetLeader: whether a leader has committed a record since this broker's start, and so has made the
+    ///   leap for that start.
+    package init(hasMetLeader: Bool = false) { self.hasMetLeader = hasMetLeader }
 
     /// Called before `activated`.
     package mutating func metadataChanged(_ image: MetadataImage) {
@@ -72,6 +76,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
     }
 
     package mutating func activated(_ context: MachineContext) -> CommandResult<RegistryRecord, [Effect]> {
+        self.mayBeCopy = !self.hasMetLeader
         if self.storedMark?.isBeyond(self.registry.mark) == true { self.missedMark = self.storedMark }
         let leap = self.leap(context)
         return CommandResult(records: leap.isEmpty ? self.registry.confirmation : leap, response: [])
@@ -84,7 +89,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
 
     /// The mark for the metadata once `records` are committed; nil unless one of them sets a next id.
     package func mark(after records: [RegistryRecord], _ context: MachineContext) -> RegistryMark? {
-        guard records.contains(where: { $0.contextOfNextID != nil }) else { return nil }
+        guard records.contains(where: \.isNextID) else { return nil }
         var mark = self.registry.applying(records).mark
         // Compaction may remove the others, but keeps a record of the next id from here on.
         mark.endOffset = context.appendOffset + 1
@@ -109,67 +114,76 @@ package struct RegistryCoordinator: CoordinatorMachine {
 
     /// The records that must come before a new id.
     private func leap(_ context: MachineContext) -> [RegistryRecord] {
-        let leap = self.leapOverLoss(context)
-        let registry = self.registry.applying(leap)
-        return self.isInLane(registry) ? leap : self.leapToLane(registry)
+        let (registry, clock) = (self.registry, IDClock(at: context.time, for: self.registry))
+        let lostID = Int64(self.missedMark?.highestID ?? 0)
+        let highest = max(Int64(registry.nextID), lostID)
+        let epoch = max(context.leaderEpoch, self.lossEpoch)
+        if self.hasLoss(context) {
+            // What is lost may include leaps from the same state, by brokers whose clocks are ahead of ours. So there is one
+            // leap for each leader epoch that the log does not know. A log without a leap of its own knows none.
+            let known = registry.floor?.epoch ?? .unknown == .unknown ? LeaderEpoch.unknown : self.lastEpoch
+            let missed = Int64(context.leaderEpoch.rawValue) - Int64(known.rawValue)
+            let leaps = IDClock.million * min(max(missed, 1), Self.leapsMax)
+            return [clock.leap(to: highest + leaps, lead: registry.lead + leaps, lane: self.lane ?? 0, epoch: epoch)]
+        }
+        guard self.isInLane(registry) else {
+            return self.leap(to: highest + IDClock.million, from: registry, context)
+        }
+        guard registry.floor != nil else { return [.floor(1, epoch: epoch)] }
+        // An import, or a clock that was set back, can leave the next id beyond the line.
+        guard self.mayBeCopy || highest > clock.line else { return [] }
+        return self.leap(to: highest, from: registry, context)
+    }
+
+    private func leap(to id: Int64, from registry: Registry, _ context: MachineContext) -> [RegistryRecord] {
+        let epoch = registry.floor?.epoch ?? max(context.leaderEpoch, self.lossEpoch)
+        let clock = IDClock(at: context.time, for: registry)
+        return [clock.leap(to: id, lead: registry.lead, lane: self.lane ?? 0, epoch: epoch)]
+    }
+
+    /// Whether the log may have lost records since its last leap.
+    private func hasLoss(_ context: MachineContext) -> Bool {
+        let lostID = self.missedMark?.highestID ?? 0
+        guard let floor = self.registry.floor else { return context.leaderEpoch > 0 || self.isRestored || lostID > 0 }
+        let isBackup = floor.epoch == .unknown
+        return isBackup || floor.epoch < self.lossEpoch || floor.id <= lostID
     }
 
     private func isInLane(_ registry: Registry) -> Bool {
-        self.lane.map { Int64(registry.floorID) % Self.leap == $0 || registry.floorID == .max } ?? true
-    }
-
-    private func leapToLane(_ registry: Registry) -> [RegistryRecord] {
-        guard let lane = self.lane, let floor = registry.floor else { return [] }
-        let million = Int64(registry.mark.highestID) / Self.leap + 2
-        return [.floor(Int32(clamping: million * Self.leap + lane), epoch: floor.epoch)]
+        self.lane.map { registry.lead % IDClock.million == $0 || registry.floorID == .max } ?? true
     }
 
     /// The leap after a change that imports ids near ours, or beyond them.
-    private func leap(after records: [RegistryRecord], _ before: Registry) -> [RegistryRecord] {
-        let comesNear =
-            self.lane != nil
-            && records.contains { record in
-                switch record {
-                case .schema(let key, _?, _): Int64(key.id) > Int64(before.floorID) - Self.leap
-                case .nextID(let context, let id, _): id > before.nextID(in: context).addingClamped(1)
-                case .schema, .version, .settings, .floor: false
-                }
+    private func leap(after records: [RegistryRecord], _ before: Registry, _ context: MachineContext)
+        -> [RegistryRecord]
+    {
+        guard self.lane != nil else { return [] }
+        let near = records.compactMap { record -> Int32? in
+            switch record {
+            case .schema(let key, _?, _): Int64(key.id) >= Int64(before.floorID) - IDClock.million ? key.id : nil
+            case .nextID(_, let id, _): id > before.nextID.addingClamped(1) ? id : nil
+            case .schema, .version, .settings, .floor: nil
             }
-        return comesNear ? self.leapToLane(before.applying(records)) : []
-    }
-
-    /// The record that moves new ids beyond those that the log may have lost; none if it has lost nothing since the last one.
-    ///
-    /// What is lost may include earlier leaps from the same state. So there is one leap for each leader epoch that the log does not
-    /// know. Each restore from a store raises the epochs further. If the store is an older copy, only the time tells two restores apart.
-    private func leapOverLoss(_ context: MachineContext) -> [RegistryRecord] {
-        // A log without a leap of its own does not know its first epoch either.
-        let known = self.registry.floor?.epoch ?? .unknown == .unknown ? LeaderEpoch.unknown : self.lastEpoch
-        let missed = Int64(context.leaderEpoch.rawValue) - Int64(known.rawValue)
-        let restores = max(missed / Int64(MetadataLeap.epochs), 0)
-        // Each restore adds two more leaps, because the clock can take back one.
-        let leaps = Self.leap * (min(max(missed, 1), Self.leapsMax) + 2 * restores)
-        // It grows by 100 a minute.
-        let clock = min(max(0, context.time - Self.startOf2026) / 600, 1_000_000_000)
-        let epoch = max(context.leaderEpoch, self.lossEpoch)
-        let lostID = Int64(self.missedMark?.highestID ?? 0)
-        guard let floor = self.registry.floor else {
-            let isNew = context.leaderEpoch <= 0 && !self.isRestored && lostID == 0
-            return [.floor(isNew ? 1 : Int32(clamping: max(clock, lostID) + leaps), epoch: epoch)]
         }
-        let isBackup = floor.epoch == .unknown
-        guard isBackup || floor.epoch < self.lossEpoch || floor.id <= lostID else { return [] }
-        let highest = max(Int64(self.registry.mark.highestID), lostID)
-        return [.floor(Int32(clamping: highest + leaps + (isBackup ? clock % Self.leap : 0)), epoch: epoch)]
+        guard let imported = near.max() else { return [] }
+        let id = max(Int64(imported) + IDClock.million + 1, Int64(before.applying(records).nextID))
+        return self.leap(to: id, from: before, context)
     }
 
-    /// The first step of a registration. The response is its `reservedID`.
+    /// The first step of a registration. The response is its `reservedID`, or `tooEarly` for up to a second.
     package mutating func reserveID(for registration: Registration, _ context: MachineContext) -> Outcome<Int32?> {
         var registration = registration
         let known = self.reservations[registration.fingerprint]
         registration.reservedID = known.flatMap { context.now < $0.sharedUntil ? $0.id : nil }
         let result = self.run(context, mayImport: registration.id != nil) { registry throws(RegistryError) in
-            try registry.reserveID(for: registration)
+            let change = try registry.reserveID(for: registration)
+            guard let id = change.value, Int64(id) >= IDClock(at: context.time, for: registry).line else {
+                return change
+            }
+            throw RegistryError(
+                .tooEarly,
+                "After a leap of its ids, the registry gains one new id a second. Try again. If that does not help, "
+                    + "set the clock of the leader of \(InternalTopic.schemas).")
         }
         if case .success(let id?) = result.response, id != registration.reservedID {
             if self.reservations.count >= Self.reservationsMax { self.reservations = [:] }
@@ -190,8 +204,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
 
     /// Decides a change. Its records are one batch.
     ///
-    /// - Parameter mayImport: ids in its records come from another registry. They end the reservations of their contexts,
-    ///   and can cause a leap.
+    /// - Parameter mayImport: ids in its records come from another registry. They end all reservations, and can cause a leap.
     package mutating func run<Value>(
         _ context: MachineContext, mayImport: Bool = true,
         _ decide: (Registry) throws(RegistryError) -> Registry.Change<Value>
@@ -208,17 +221,20 @@ package struct RegistryCoordinator: CoordinatorMachine {
                 let unleapt = leap.isEmpty ? change : try decide(self.registry)
                 return .answer(.success(unleapt.records.isEmpty ? unleapt.value : change.value))
             }
-            let imported = Set(mayImport ? change.records.compactMap(\.contextOfNextID) : [])
-            if !imported.isEmpty { self.reservations = self.reservations.filter { !imported.contains($0.key.context) } }
+            if mayImport, change.records.contains(where: \.isNextID) { self.reservations = [:] }
             return CommandResult(
-                records: leap + change.records + (mayImport ? self.leap(after: change.records, registry) : []),
+                records: leap + change.records + (mayImport ? self.leap(after: change.records, registry, context) : []),
                 response: .success(change.value))
         } catch {
-            return .answer(.failure(error))
+            // A leap that is never written would stay on the rising line.
+            return CommandResult(records: error.code == .tooEarly ? leap : [], response: .failure(error))
         }
     }
 
     package mutating func apply(_ record: RegistryRecord, at offset: Offset, epoch: LeaderEpoch) {
+        if case .floor(let id, _, _) = record, id > self.registry.nextID || self.registry.floor == nil {
+            self.mayBeCopy = false
+        }
         self.registry.apply(record, at: offset)
         self.lastEpoch = epoch
         if case .nextID = record { self.usedEndOffset = offset + 1 }
@@ -245,13 +261,12 @@ package struct RegistryCoordinator: CoordinatorMachine {
 }
 
 extension RegistryRecord {
-    fileprivate var contextOfNextID: ExactText? { if case .nextID(let context, _, _) = self { context } else { nil } }
+    fileprivate var isNextID: Bool { if case .nextID = self { true } else { false } }
 }
 
 extension Registry {
     fileprivate var mark: RegistryMark {
-        RegistryMark(
-            floorID: self.floorID, endOffset: self.endOffset, highestID: self.nextIDs.values.reduce(self.floorID, max))
+        RegistryMark(floorID: self.floorID, endOffset: self.endOffset, highestID: self.nextID)
     }
 
     fileprivate func applying(_ records: [RegistryRecord]) -> Registry {
@@ -259,5 +274,7 @@ extension Registry {
     }
 
     /// A record that changes nothing. Its commit proves that no other broker has become the leader.
-    package var confirmation: [RegistryRecord] { self.floor.map { [.floor($0.id, epoch: $0.epoch)] } ?? [] }
+    package var confirmation: [RegistryRecord] {
+        self.floor.map { [.floor($0.id, epoch: $0.epoch, lead: $0.lead)] } ?? []
+    }
 }

@@ -15,8 +15,8 @@ package enum RegistryRecord: CoordinatorRecord, Equatable {
     case settings(Subject, RegistrySettings?, owner: String = "")
     /// No earlier id of the context is given to a new schema. The owner has created the context; an empty one is not stored.
     case nextID(context: ExactText, Int32, owner: String = "")
-    /// The same for all contexts. It covers what the log has lost up to the leader epoch.
-    case floor(Int32, epoch: LeaderEpoch)
+    /// The same for all contexts. It covers what the log has lost up to the leader epoch. See `IDClock` for the lead; 0 is not stored.
+    case floor(Int32, epoch: LeaderEpoch, lead: Int32 = 0)
 
     private enum Kind: Int8 {
         case schema = 1
@@ -62,10 +62,11 @@ package enum RegistryRecord: CoordinatorRecord, Equatable {
             key.writeLongString(context.text)
             value.writeInt32(id)
             if !owner.isEmpty { value.writeLongString(owner) }
-        case .floor(let id, let epoch):
+        case .floor(let id, let epoch, let lead):
             key.writeInt8(Kind.floor.rawValue)
             value.writeInt32(id)
             value.writeInt32(epoch.rawValue)
+            if lead != 0 { value.writeInt32(lead) }
         }
         return EncodedRecord(key: key.finish(), value: isTombstone ? nil : value.finish())
     }
@@ -98,7 +99,11 @@ package enum RegistryRecord: CoordinatorRecord, Equatable {
             let id = try value.readInt32()
             guard value.remaining > 0 else { return .nextID(context: context, id) }
             return .nextID(context: context, id, owner: try value.readLongString())
-        case .floor: return .floor(try value.readInt32(), epoch: LeaderEpoch(try value.readInt32()))
+        case .floor:
+            let id = try value.readInt32()
+            let epoch = LeaderEpoch(try value.readInt32())
+            guard value.remaining > 0 else { return .floor(id, epoch: epoch) }
+            return .floor(id, epoch: epoch, lead: try value.readInt32())
         }
     }
 }

@@ -91,7 +91,7 @@ package struct ProtobufSchema: ParsedSchema {
         return message.indexes.isEmpty ? nil : name
     }
 
-    /// A warning if the indexes mean another message to a writer that counts the entries of `map<>` fields.
+    /// The reason for a refusal if the indexes mean another message to a writer that counts the entries of `map<>` fields.
     ///
     /// Confluent's Java deserializer counts the messages that the stored text declares, and so does Apus. Its Python serializer
     /// counts the entries too. Normalizing loses the places of the entries, so any of them may precede a message.

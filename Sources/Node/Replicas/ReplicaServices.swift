@@ -119,17 +119,6 @@ package final class ReplicaServices: Sendable {
             ])
     }
 
-    /// Like `report`, for a reader that cannot be warned. This broker needs no replica of the topic.
-    package func reportAmbiguousSchema(of topic: String, reader: String, cause: String) {
-        let name = TopicPartition(topic: topic, partition: 0)
-        let incident = LogIncident(.ambiguousSchema, in: name, from: 0, at: self.clock.wall)
-        guard let store = self.store.withLock({ $0 }), store.note(incident) else { return }
-        store.log.warn(
-            "records may be read with the wrong schema",
-            ["topic": .text(topic), "reader": .text(reader), "cause": .text(cause)])
-        self.storageWork.perform { store.saveIncidents() }
-    }
-
     /// The loops of the node were stopped. Releases all waiting requests.
     package func abandon() {
         self.store.withLock { $0 = nil }

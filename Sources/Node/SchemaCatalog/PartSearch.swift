@@ -24,7 +24,6 @@ package final class PartSearch: Sendable {
     package let decoder: RecordDecoder?
     /// The tests of the condition for each Avro schema, whose records are searched without making JSON.
     private let searches = Mutex<[SchemaFrame.Name: [AvroSearch]]>([:])
-    private let firstWarning = Mutex<String?>(nil)
     private let firstFailure = Mutex<Failure?>(nil)
     /// Consecutive records mostly repeat their schema, which is then parsed once.
     private let lastEnvelope = Mutex<ConnectEnvelope?>(nil)
@@ -36,9 +35,6 @@ package final class PartSearch: Sendable {
         self.decoder = type == .auto ? decoder : nil
     }
 
-    /// The first reason why a part that was read so far may have another schema or message. The part need not have matched.
-    package var warning: String? { self.firstWarning.withLock { $0 } }
-
     /// The first failure so far.
     package var failure: Failure? { self.firstFailure.withLock { $0 } }
 
@@ -49,7 +45,7 @@ package final class PartSearch: Sendable {
         guard let decoder = self.decoder, let frame = record.frame(isKey: self.isKey) else {
             return self.bytes(of: record).flatMap { self.json(ofUnframed: $0, style: style) }
         }
-        return self.decode(frame, style: style, decoder)
+        return decoder.decode(frame, style: style).json
     }
 
     /// A part that names no registered schema, as its type shows it, or in the readable style as its `ConnectEnvelope` does.
@@ -108,7 +104,7 @@ package final class PartSearch: Sendable {
         let schema = try decoder.schema(of: frame)
         let message = try frame.content(schema.format).message
         let readablePaths = paths.map { FieldPath(names: schema.parsed.readablePath($0.names, in: message)) }
-        let readable = try self.decode(frame, style: .readable, decoder).get()
+        let readable = try decoder.decode(frame, style: .readable).json.get()
         let cells = readablePaths.map { cell($0, in: readable) }
         // A path such as `day.year` leads into a value that the readable style shows in one piece.
         guard cells.contains(nil), case .success(let expanded) = decoder.decode(frame, style: .expanded).json else {
@@ -117,25 +113,12 @@ package final class PartSearch: Sendable {
         return zip(cells, readablePaths).map { text, path in text ?? cell(path, in: expanded) }
     }
 
-    private func decode(_ frame: SchemaFrame, style: RecordStyle, _ decoder: RecordDecoder)
-        -> Result<[UInt8], SchemaError>
-    {
-        let decoded = decoder.decode(frame, style: style)
-        self.note(decoded.warning)
-        return decoded.json
-    }
-
     private func envelope(of bytes: ByteSlice) -> ConnectEnvelope? {
         guard self.type == .auto, bytes.withUnsafeBytes({ ConnectEnvelope.mayEnclose($0) }) else { return nil }
         if let last = self.lastEnvelope.withLock({ $0 }), last.encloses(bytes) { return last }
         guard let envelope = ConnectEnvelope(of: bytes) else { return nil }
         self.lastEnvelope.withLock { $0 = envelope }
         return envelope
-    }
-
-    private func note(_ warning: String?) {
-        guard let warning else { return }
-        self.firstWarning.withLock { if $0 == nil { $0 = warning } }
     }
 
     private func note(_ cause: SchemaError, in record: Record, outcome: String) {
@@ -159,7 +142,6 @@ package final class PartSearch: Sendable {
         }
         if let searches = self.searches.withLock({ $0[frame.name] }) { return try holdsInAvro(searches) }
         let entry = try decoder.entry(for: frame)
-        self.note(entry.ambiguity(of: frame))
         switch entry.schema {
         case .avro(let schema):
             let searches = condition.tests.map { schema.search(for: $0) }

@@ -17,8 +17,6 @@ package final class RecordDecoder: Sendable {
         /// The full name of a Protobuf message.
         package var message: String?
         package var json: Result<[UInt8], SchemaError>
-        /// Why the writer may have meant another schema or message.
-        package var warning: String?
     }
 
     /// Where a schema is registered.
@@ -26,16 +24,12 @@ package final class RecordDecoder: Sendable {
         let key: SchemaKey
         let registry: Registry
         let version: VersionKey?
-        let warning: String?
 
-        /// - Parameters:
-        ///   - version: a version with the schema that the reader may see.
-        ///   - warning: why the writer may have meant another schema.
-        package init(_ key: SchemaKey, in registry: Registry, version: VersionKey? = nil, warning: String? = nil) {
+        /// - Parameter version: a version with the schema that the reader may see.
+        package init(_ key: SchemaKey, in registry: Registry, version: VersionKey? = nil) {
             self.key = key
             self.registry = registry
             self.version = version
-            self.warning = warning
         }
     }
 
@@ -47,15 +41,7 @@ package final class RecordDecoder: Sendable {
     struct Entry {
         let id: Int32
         let version: VersionKey?
-        let warning: String?
         let schema: AnySchema
-
-        func ambiguity(of frame: SchemaFrame) -> String? {
-            guard self.warning == nil, case .protobuf(let file) = self.schema,
-                case .success(let content) = Result(catching: { try frame.content(.protobuf) })
-            else { return self.warning }
-            return file.ambiguity(of: content.message)
-        }
     }
 
     private let catalog: SchemaCatalog
@@ -69,8 +55,8 @@ package final class RecordDecoder: Sendable {
 
     /// - Parameters:
     ///   - claim: limits the schemas that the decoder keeps.
-    ///   - find: gets the subject of the topic's keys or values. It throws if the schema is unknown or the reader may
-    ///     not see it.
+    ///   - find: gets the subject of the topic's keys or values. It throws if the schema is unknown or ambiguous, or
+    ///     the reader may not see it.
     package init(
         _ catalog: SchemaCatalog, topic: String, claim: SchemaClaim? = nil,
         find: @escaping @Sendable (SchemaFrame.Name, Subject) throws(SchemaError) -> Source
@@ -97,8 +83,7 @@ package final class RecordDecoder: Sendable {
             return writer.bytes
         }
         return Decoded(
-            schema: found.map { ($0.id, $0.schema.format) }, version: found?.version, message: message, json: json,
-            warning: found?.ambiguity(of: frame))
+            schema: found.map { ($0.id, $0.schema.format) }, version: found?.version, message: message, json: json)
     }
 
     /// Whether the decoder keeps the schema, so that a caller may keep what it has made from the schema.
@@ -106,12 +91,24 @@ package final class RecordDecoder: Sendable {
         self.known.withLock { $0[Use(name: frame.name, isKey: frame.isKey)] != nil }
     }
 
+    /// Refuses a Protobuf record whose indexes may mean another message.
     func entry(for frame: SchemaFrame) throws(SchemaError) -> Entry {
+        let entry = try self.lookUp(frame)
+        if case .protobuf(let file) = entry.schema,
+            case .success(let content) = Result(catching: { try frame.content(.protobuf) }),
+            let cause = file.ambiguity(of: content.message)
+        {
+            throw SchemaError(.ambiguous, cause)
+        }
+        return entry
+    }
+
+    private func lookUp(_ frame: SchemaFrame) throws(SchemaError) -> Entry {
         let use = Use(name: frame.name, isKey: frame.isKey)
         if let entry = self.known.withLock({ $0[use] }) { return entry }
         let source = try self.find(frame.name, Subject(topic: self.topic, isKey: frame.isKey))
         let entry = Entry(
-            id: source.key.id, version: source.version, warning: source.warning,
+            id: source.key.id, version: source.version,
             schema: try self.catalog.schema(source.key, in: source.registry))
         guard self.claim?.covers(source.key, in: source.registry) != false else { return entry }
         self.known.withLock { known in

@@ -30,8 +30,6 @@ final class TopicSchemas {
     var hasGroupWriter: (String) -> Bool = { _ in false }
     /// Whether an account may describe the topic.
     var seesTopic: (Account) -> Bool = { _ in false }
-    /// Tells the operator why rows may have the wrong schema.
-    var reportAmbiguity: (String) -> Void = { _ in }
     private let subject: Subject
     private let usesLatest: Bool
     private let catalog: SchemaCatalog
@@ -64,14 +62,7 @@ final class TopicSchemas {
             self.awaitsLatest = true
             return .pending
         }
-        if let key = self.key(of: name) {
-            func mayBeMeant(_ other: Subject) -> Bool { self.isTrusted(other) || self.hasGroupWriter(other.resource) }
-            if case .id = name, self.registry.alternative(to: key, near: self.subject, among: mayBeMeant) != nil {
-                return .refused(
-                    "the topic has schemas with \(name) in several contexts; send GUIDs, or use one context")
-            }
-            return self.accept(key, for: name, rivals: self.mayBeOfProducer)
-        }
+        if let key = self.key(of: name) { return self.accept(key, for: name, rivals: self.mayBeOfProducer) }
         guard self.freshness == .confirmed, !self.awaitsCopies else { return .pending }
         if case .id(let id) = name,
             self.registry.topicSubjects(with: id, near: self.subject).contains(where: {
@@ -140,12 +131,14 @@ final class TopicSchemas {
         return self.isWriter(creator) || self.seesTopic(creator) || self.hasGroupWriter(subject.resource)
     }
 
-    /// Reports a rival that is too unlikely for a refusal.
+    /// Refuses an id that one of the rivals has for another schema.
     private func accept(_ key: SchemaKey, for name: SchemaFrame.Name, rivals: (Subject) -> Bool) -> SchemaLookup {
         if case .id = name,
             let other = self.registry.alternative(to: key, near: self.subject, mixesStrategies: true, among: rivals)
         {
-            self.reportAmbiguity("\(name) may mean another schema of the context '\(other.context.text.excerpt)'")
+            return .refused(
+                "\(name) may mean another schema of the context '\(other.context.text.excerpt)'; send GUIDs, or use one context"
+            )
         }
         return self.parse(key)
     }

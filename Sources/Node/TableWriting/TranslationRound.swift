@@ -132,9 +132,6 @@ final class TranslationRound: @unchecked Sendable {
         schemas.isOpenToWriters = { services.access.writers(of: table.name, mayDescribe: $0) }
         schemas.hasGroupWriter = { services.access.hasGroupWriter(table.name, and: $0) }
         schemas.seesTopic = { services.access.isVisible(table.name, to: $0) }
-        schemas.reportAmbiguity = {
-            services.tier.services.reportAmbiguousSchema(of: table.name, reader: "table", cause: $0)
-        }
         if !table.hasRegistry { schemas.freshness = .confirmed }
         schemas.awaitsCopies = table.hasRegistry && plan.isMirror && !plan.hasWaited
         let output = OutputFiles(table: table.id.uuid, generation: state.generation, seed: job.seed)

@@ -40,26 +40,7 @@ extension Call {
                 + "group; \(remedy), or have an operator register the first version")
     }
 
-    /// Refuses a schema that is foreign to the topic, if `mayMean` has skipped a subject of the topic whose creator may
-    /// write through a group. The registry's clients cannot show a warning. That group must also write the subject, or any
-    /// tenant could cause this error by naming a subject of its own context after the topic.
-    func requireNoSkippedSubject(
-        for name: SchemaFrame.Name, readAs key: SchemaKey, near hint: Subject, in registry: Registry
-    ) throws(APIError) {
-        guard case .id = name, !registry.isOfTopic(key, near: hint) else { return }
-        let skipped = registry.topicSubjects(with: key.id, near: hint).first { (subject: Subject) -> Bool in
-            let other = SchemaKey(key.id, in: subject.context)
-            return registry[other]?.fingerprint != registry[key]?.fingerprint && self.allows(.describe, on: subject)
-                && self.node.image.accessControl.hasGroupWriter(hint.resource, and: subject.resource)
-        }
-        guard let skipped else { return }
-        throw APIError(
-            status: 409,
-            "\(name) may mean the schema of '\(skipped.description.excerpt)', whose creator is not a known writer of the "
-                + "topic; grant Write to that user, or register the intended schema under the topic's subject")
-    }
-
-    /// A warning if a record's id may just as well mean another schema than `key`.
+    /// The reason for a refusal if a record's id may just as well mean another schema than `key`.
     package func ambiguity(of name: SchemaFrame.Name, readAs key: SchemaKey, near hint: Subject, in registry: Registry)
         -> String?
     {
@@ -81,7 +62,7 @@ extension Call {
         }
         guard let other else { return nil }
         return
-            "\(name) is read in the context '\(key.context.text.excerpt)', but may mean another schema of the context "
-            + "'\(other.context.text.excerpt)'"
+            "\(name) means different schemas in the contexts '\(key.context.text.excerpt)' and "
+            + "'\(other.context.text.excerpt)'; permanently delete the subject that the topic's producers never used, or send GUIDs"
     }
 }

@@ -16,13 +16,9 @@ import Serving
 
 /// The schema registry, as the requests of users reach it. It waits for an election.
 package struct RegistryAccess: Sendable {
-    /// Tells the operator that a client may have got the wrong schema.
-    package typealias Report = @Sendable (_ topic: String, _ reader: String, _ cause: String) -> Void
-
     package let catalog: SchemaCatalog
     private let service: RegistryService
     private let foreign: ForeignRegistry
-    private let reportAmbiguity: Report
 
     private static let patience = Interval.seconds(5)
     private static let pause = Interval.milliseconds(25)
@@ -31,10 +27,7 @@ package struct RegistryAccess: Sendable {
     /// In the query of a request that another broker has relayed, which is not relayed again.
     fileprivate static let relayMark = "relayed=true"
 
-    package init(
-        _ service: RegistryService, catalog: SchemaCatalog, clients: ServiceClients, reportAmbiguity: @escaping Report
-    ) {
-        self.reportAmbiguity = reportAmbiguity
+    package init(_ service: RegistryService, catalog: SchemaCatalog, clients: ServiceClients) {
         self.service = service
         self.catalog = catalog
         self.foreign = ForeignRegistry(clients: clients)
@@ -87,36 +80,33 @@ package struct RegistryAccess: Sendable {
         guard call.mayRead(key, near: hint, in: registry) else {
             throw APIError.denied("\(call.caller.principal) needs DESCRIBE on a topic of the schema with \(name)")
         }
-        try call.requireNoSkippedSubject(for: name, readAs: key, near: hint, in: registry)
         return (key, registry)
     }
 
-    /// `find` for a read by id, which begins on the management loop.
-    ///
-    /// Reports an ambiguous id: clients show no warnings, and a refusal would also stop those that read correctly.
+    /// Like `find`, but refuses an id that may mean another schema just as well, unless `hint` itself has the id.
+    package func findUnambiguous(_ name: SchemaFrame.Name, near hint: Subject, _ call: Call) async throws -> (
+        key: SchemaKey, registry: Registry
+    ) {
+        let (key, registry) = try await self.find(name, near: hint, call)
+        guard !hint.isWholeContext, !registry.has(id: key.id, under: hint) else { return (key, registry) }
+        // This search may visit all contexts, so it leaves the loop.
+        let search = Task { call.ambiguity(of: name, readAs: key, near: hint, in: registry) }
+        if let cause = await search.value { throw APIError(status: 409, cause) }
+        return (key, registry)
+    }
+
+    /// `findUnambiguous` for a read by id, which begins on the management loop.
     func findFromLoop(_ name: SchemaFrame.Name, near hint: Subject, _ call: Call) async throws -> (
         key: SchemaKey, registry: Registry
     ) {
         try self.requireEnabled()
         let copy = self.copy
         // The check of a popular schema may visit thousands of subjects, so it leaves the loop.
-        let found: (key: SchemaKey, registry: Registry)
         if let known = copy.key(of: name, near: hint), known.context != hint.context || !copy.hasFewUses(known) {
-            let check = Task { try await self.find(name, near: hint, call) }
-            found = try await check.value
-        } else {
-            found = try await self.find(name, near: hint, call)
+            let check = Task { try await self.findUnambiguous(name, near: hint, call) }
+            return try await check.value
         }
-        let (key, registry) = found
-        guard let topic = (hint.topic ?? hint.recordTopic)?.text,
-            call.node.image.topic(named: topic) != nil, call.allows(.describe, on: .topic, topic)
-        else { return (key, registry) }
-        // This search may visit all contexts, so it leaves the loop.
-        let search = Task { call.ambiguity(of: name, readAs: key, near: hint, in: registry) }
-        if let cause = await search.value {
-            self.reportAmbiguity(topic, "\(call.caller.principal)", cause)
-        }
-        return (key, registry)
+        return try await self.findUnambiguous(name, near: hint, call)
     }
 
     private func patiently<Value: Sendable>(
@@ -129,10 +119,15 @@ package struct RegistryAccess: Sendable {
             let result = await withCheckedContinuation { continuation in attempt { continuation.resume(returning: $0) }
             }
             guard case .failure(let error) = result,
-                error.code == .noLeader || !isChange && [.timeout, .store].contains(error.code)
+                [.noLeader, .tooEarly].contains(error.code) || !isChange && [.timeout, .store].contains(error.code)
             else { return try result.get() }
             let hasMoved = isChange && self.service.leader != call.node.id
-            guard call.admin.cluster.now < deadline, !call.isRelayed, !hasMoved else { throw self.absence }
+            let isLate = call.admin.cluster.now >= deadline
+            if error.code == .tooEarly {
+                if isLate { throw error }
+            } else if isLate || call.isRelayed || hasMoved {
+                throw self.absence
+            }
             try await call.admin.cluster.sleep(for: Self.pause)
         }
     }

@@ -38,14 +38,14 @@ package struct SchemaRoutes: Sendable {
     }
 
     private func schema(named name: Parameter<SchemaFrame.Name>, _ r: inout RouteDeclaration)
-        -> @Sendable (Call) async throws -> (StoredSchema, Found)
+        -> @Sendable (Call) async throws -> StoredSchema
     {
         let find = self.finder(name, &r)
         let form = SchemaForm(&r, self.access.catalog)
         return { call in
             let found = try await find(call)
             guard let stored = found.registry[found.key] else { preconditionFailure("a schema that was found exists") }
-            return (try await form.shown(stored, found.key, in: found.registry, call), found)
+            return try await form.shown(stored, found.key, in: found.registry, call)
         }
     }
 
@@ -56,11 +56,11 @@ package struct SchemaRoutes: Sendable {
         Route(.get, "/schemas/ids/{id}", id: "getSchema", tag: Self.tag, "Get the schema with an id.") { r in
             let find = self.schema(named: r.path("id", Self.id), &r)
             r.unsupported("findTags")
-            let wantsHighest = r.flag("fetchMaxId", "Also return the id before the next one of the context.")
+            let wantsHighest = r.flag("fetchMaxId", "Also return the id before the next one.")
             return r.returns(Self.schema) { call in
-                let (schema, found) = try await find(call)
+                let schema = try await find(call)
                 guard call[wantsHighest] else { return .object(schema.members) }
-                let highest = try await self.access.current(call).nextID(in: found.key.context) - 1
+                let highest = try await self.access.current(call).nextID - 1
                 return .object(schema.members + [.init("maxId", .number("\(highest)"))])
             }
         }
@@ -76,7 +76,7 @@ package struct SchemaRoutes: Sendable {
     private var byGUID: Route {
         Route(.get, "/schemas/guids/{guid}", id: "getSchemaByGuid", tag: Self.tag, "Get the schema with a GUID.") { r in
             let find = self.schema(named: r.path("guid", Input<String>.string.map(Self.name(ofGUID:))), &r)
-            return r.returns(Self.schema) { .object(try await find($0).0.members) }
+            return r.returns(Self.schema) { .object(try await find($0).members) }
         }
     }
 
@@ -103,7 +103,7 @@ package struct SchemaRoutes: Sendable {
         Route(.get, "/schemas/ids/{id}/schema", id: "getSchemaText", tag: Self.tag, "Get only the text of a schema.") {
             r in
             let find = self.schema(named: r.path("id", Self.id), &r)
-            return r.returnsDocument("text/plain; charset=utf-8") { Array(try await find($0).0.text.utf8) }
+            return r.returnsDocument("text/plain; charset=utf-8") { Array(try await find($0).text.utf8) }
         }
     }
 

@@ -92,10 +92,8 @@ package struct ServiceAssembly {
         let node = APINode(
             id: self.host.configuration.nodeID, clusterID: self.host.clusterID, authorizer: self.host.access.authorizer,
             metadata: self.host.metadata, virtual: virtual)
-        let replication = self.host.replication
         let schemas = RegistryAccess(
-            self.host.coordinators.schemas, catalog: self.host.schemaGate.catalog, clients: try self.clients(),
-            reportAmbiguity: { replication.reportAmbiguousSchema(of: $0, reader: $1, cause: $2) })
+            self.host.coordinators.schemas, catalog: self.host.schemaGate.catalog, clients: try self.clients())
         let records = RecordsRoutes(reports: self.host.reports, schemas: schemas)
         // Commands reach these routes over their Kafka connection too.
         var commandRoutes =
@@ -119,8 +117,7 @@ package struct ServiceAssembly {
         let instances = ConsumerInstances(
             clients: try self.clients(), control: self.host.platform.control,
             countMax: settings.int("apus.rest.consumer.instances.max"),
-            idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))),
-            log: self.host.logs.logger("management"), metrics: self.host.metrics)
+            idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))), metrics: self.host.metrics)
         let memory = self.host.configuration.memory
         let threads = SearchThreads(
             fetchedBytes: memory[.httpFetches], matchBytes: memory[.httpMatches], virtual: virtual)

@@ -13,8 +13,7 @@ struct IncidentCheckTests {
             let health = checks.examine(sample, now: Instant(nanoseconds: 0), time: time)
             return health.observations.flatMap { [[$0.check, $0.subject], $0.topics, $0.consequences] }
         }
-        let place: String = kind == .ambiguousSchema ? "topic 't'" : "'t'[2]: from offset 5"
-        let expected: [[String]] = [["data-loss", "broker 1 \(kind.rawValue)"], ["t"], [place]]
+        let expected: [[String]] = [["data-loss", "broker 1 \(kind.rawValue)"], ["t"], ["'t'[2]: from offset 5"]]
         #expect(seen(at: 3_599_999) == expected)
         #expect(seen(at: 3_600_000).isEmpty)
     }

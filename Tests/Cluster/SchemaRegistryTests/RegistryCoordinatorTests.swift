@@ -11,6 +11,8 @@ struct RegistryCoordinatorTests {
     private typealias Log = [(record: RegistryRecord, epoch: Int32)]
 
     private static let topic = KafkaUUID(high: 5, low: 5)
+    /// The seconds from the start of 2025 to minute 0 of the tests, in January 2027.
+    private static let line: Int32 = 64_310_400
 
     private func image(uncleanlyElectedIn epoch: Int? = nil) throws -> MetadataImage {
         var image = MetadataImage()
@@ -30,11 +32,13 @@ struct RegistryCoordinatorTests {
 
     /// The leader of an epoch. It appends the records of each command to its log.
     private struct Leader {
-        var machine = RegistryCoordinator()
+        var machine: RegistryCoordinator
         private(set) var log: Log = []
         var context: MachineContext
 
-        init(_ image: MetadataImage, log: Log = [], epoch: Int32 = 0, minutes: Int64 = 0) {
+        /// - Parameter isStart: whether it is the first leader since the cluster has started.
+        init(_ image: MetadataImage, log: Log = [], epoch: Int32 = 0, minutes: Int64 = 0, isStart: Bool = false) {
+            self.machine = RegistryCoordinator(hasMetLeader: !isStart)
             self.context = MachineContext(
                 now: Instant(nanoseconds: 0), time: Timestamp(1_800_000_000_000 + minutes * 60_000), appendOffset: 0,
                 leaderEpoch: LeaderEpoch(epoch))
@@ -60,7 +64,17 @@ struct RegistryCoordinatorTests {
                 RegistryHarness.schema(number), under: Subject("s\(number)"), checkedAgainst: self.machine.registry)
         }
 
+        /// Waits for a second if it must.
         mutating func reserve(_ number: UInt64) throws -> Registration {
+            do {
+                return try self.reserveNow(number)
+            } catch let error as RegistryError where error.code == .tooEarly {
+                self.context.time += 1000
+                return try self.reserveNow(number)
+            }
+        }
+
+        mutating func reserveNow(_ number: UInt64) throws -> Registration {
             var registration = self.registration(number)
             registration.reservedID = try self.take(self.machine.reserveID(for: registration, self.context))
             return registration
@@ -72,10 +86,12 @@ struct RegistryCoordinatorTests {
     }
 
     /// Loads a log as the leader of an epoch, and registers a schema.
-    private func newID(after log: inout Log, epoch: Int32, _ image: MetadataImage, minutes: Int64 = 0)
+    private func newID(
+        after log: inout Log, epoch: Int32, _ image: MetadataImage, minutes: Int64 = 0, isStart: Bool = false
+    )
         throws -> Int32?
     {
-        var leader = Leader(image, log: log, epoch: epoch, minutes: minutes)
+        var leader = Leader(image, log: log, epoch: epoch, minutes: minutes, isStart: isStart)
         let id = try leader.register(leader.reserve(UInt64(log.count)))
         log = leader.log
         return id
@@ -167,8 +183,10 @@ struct RegistryCoordinatorTests {
         var log: Log = []
         #expect(try self.newID(after: &log, epoch: 0, self.image()) == 1)
         #expect(try self.newID(after: &log, epoch: 1, self.image()) == 2)
-        #expect(try self.newID(after: &log, epoch: 2, self.image(uncleanlyElectedIn: 2)) == 1_000_003)
-        #expect(try self.newID(after: &log, epoch: 3, self.image(uncleanlyElectedIn: 2)) == 1_000_004)
+        #expect(try self.newID(after: &log, epoch: 2, self.image(uncleanlyElectedIn: 2)) == Self.line + 1_000_000)
+        #expect(
+            try self.newID(after: &log, epoch: 3, self.image(uncleanlyElectedIn: 2), minutes: 1) == Self.line
+                + 1_000_001)
     }
 
     @Test("Ids leap once for a mirror, and again over imported ones that come near")
@@ -176,22 +194,84 @@ struct RegistryCoordinatorTests {
         let image = try self.imageWithMirror()
         var log: Log = []
         let first = try #require(try self.newID(after: &log, epoch: 0, image))
-        #expect(try first > 2_000_000 && self.newID(after: &log, epoch: 1, image) == first + 1)
-        var machine = RegistryCoordinator()
-        for (record, _) in log { machine.apply(record, at: machine.registry.endOffset, epoch: 1) }
-        machine.metadataChanged(image)
-        let context = MachineContext(now: Instant(nanoseconds: 0), time: 0, appendOffset: 0, leaderEpoch: 1)
-        #expect(RegistryCoordinator.hasLeapt(machine.registry, for: image))
+        #expect(try first > 2_000_000 && self.newID(after: &log, epoch: 1, image, minutes: 1) == first + 1)
+        var leader = Leader(image, log: log, epoch: 2, minutes: 2)
+        #expect(RegistryCoordinator.hasLeapt(leader.machine.registry, for: image))
         var unaware = Registry()
         unaware.apply(.floor(1, epoch: 0), at: 0)
         #expect(!RegistryCoordinator.hasLeapt(unaware, for: image))
-        let result = machine.run(context) { registry throws(RegistryError) in
-            try registry.take([
-                (VersionKey(Subject("b"), 1), SubjectVersion(1, id: 5_000_001), RegistryHarness.schema(99))
-            ])
+        for (number, id) in [(1, 5_000_001), (2, first + 3_000_000)] as [(Int32, Int32)] {
+            let version = (
+                VersionKey(Subject("b"), number), SubjectVersion(number, id: id), RegistryHarness.schema(UInt64(id))
+            )
+            _ = try leader.take(
+                leader.machine.run(leader.context) { registry throws(RegistryError) in try registry.take([version]) })
+            let next = try leader.register(leader.reserve(UInt64(id) + 1))
+            #expect(next == (number == 1 ? first + 2 : first + 4_000_120))
         }
-        log += result.records.map { ($0, 1) }
-        #expect(try self.newID(after: &log, epoch: 2, image) == first + 5_000_000)
+    }
+
+    @Test("A mirror and its source that start in the same second hand out different ids")
+    func simultaneousStarts() throws {
+        var (source, standby): (Log, Log) = ([], [])
+        _ = try self.newID(after: &source, epoch: 0, self.image())
+        let own = try #require(try self.newID(after: &standby, epoch: 0, self.imageWithMirror()))
+        #expect(try self.newID(after: &source, epoch: 1, self.image(), minutes: 1, isStart: true) == Self.line + 60)
+        #expect(
+            try self.newID(after: &standby, epoch: 1, self.imageWithMirror(), minutes: 1, isStart: true) == own + 60)
+        #expect(own >= Self.line + 200_000)
+    }
+
+    @Test(
+        "A copy of all disks never hands out an id again, however fast its successor has registered",
+        arguments: [0, 500_000_000] as [Int32])
+    func olderCopy(imported: Int32) throws {
+        var first = Leader(try self.image(), isStart: true)
+        #expect(try first.register(first.reserve(1)) == 1)
+        _ = try first.take(
+            first.machine.run(first.context) { registry throws(RegistryError) in
+                try registry.take([], highestIDs: [Subject.defaultContext: imported])
+            })
+        let copy = first.log
+        var ids: [Int32] = []
+        for round in 0..<3 as Range<Int64> {
+            var leader = Leader(try self.image(), log: copy, epoch: 1, minutes: round, isStart: true)
+            #expect(throws: refusal(.tooEarly)) { try leader.reserveNow(2) }
+            // The next copy is put back in the second in which this one hands out its last id.
+            for number in 2..<62 as Range<UInt64> {
+                ids.append(try #require(try leader.register(leader.reserve(number))))
+            }
+            #expect(leader.context.time == Timestamp(1_800_000_000_000 + (round + 1) * 60_000))
+        }
+        #expect(ids == Array(ids[0]..<ids[0] + 180) && ids[0] > imported)
+    }
+
+    @Test("A start each week, with ten schemas and a yearly loss, leaves ids that a mirror can import for 30 years")
+    func decades() throws {
+        var (log, last): (Log, Int32) = ([], 0)
+        for week in 0..<30 * 52 as Range<Int32> {
+            let image = try self.image(uncleanlyElectedIn: week < 52 ? nil : Int(week / 52 * 52))
+            var leader = Leader(image, log: log, epoch: week, minutes: Int64(week) * 7 * 24 * 60, isStart: true)
+            for number in 0..<10 as Range<UInt64> {
+                let id = try #require(try leader.reserve(number).reservedID)
+                try #require(id > last)
+                last = id
+            }
+            log = [leader.log.last { if case .floor = $0.record { true } else { false } }, leader.log.last].compactMap {
+                $0
+            }
+        }
+        #expect(last <= Registry.givenIDMax)
+    }
+
+    @Test("A clock that is far off stops new ids, and uses up none", arguments: [-57, 60] as [Int64])
+    func wrongClock(years: Int64) throws {
+        var log: Log = []
+        _ = try self.newID(after: &log, epoch: 0, self.image())
+        var leader = Leader(try self.image(), log: log, epoch: 1, minutes: years * 525_600, isStart: true)
+        #expect(throws: refusal(.tooEarly)) { try leader.reserve(7) }
+        leader.context.time = Timestamp(1_800_000_000_000)
+        #expect(try leader.register(leader.reserve(7)) == Self.line)
     }
 
     @Test("The mark is due until the metadata has it, and then only a log that ends before it leaps")
@@ -213,7 +293,7 @@ struct RegistryCoordinatorTests {
         machine.metadataChanged(image)
         #expect(machine.unstoredMark == nil)
         #expect(try self.newID(after: &log, epoch: 1, image) == 3)
-        #expect(try self.newID(after: &older, epoch: 1, image) == 1_000_003)
+        #expect(try self.newID(after: &older, epoch: 1, image) == Self.line + 1_000_000)
     }
 
     @Test("A leader that has missed the leap of another one leaps further")
@@ -221,8 +301,8 @@ struct RegistryCoordinatorTests {
         var first: Log = []
         _ = try self.newID(after: &first, epoch: 0, self.image())
         var second = first
-        #expect(try self.newID(after: &first, epoch: 2, self.image(uncleanlyElectedIn: 2)) == 2_000_002)
-        #expect(try self.newID(after: &second, epoch: 4, self.image(uncleanlyElectedIn: 4)) == 4_000_002)
+        #expect(try self.newID(after: &first, epoch: 2, self.image(uncleanlyElectedIn: 2)) == Self.line + 2_000_000)
+        #expect(try self.newID(after: &second, epoch: 4, self.image(uncleanlyElectedIn: 4)) == Self.line + 4_000_000)
     }
 
     @Test("Ids leap after a restore, because the backup may be older than the last id, and further after a second one")
@@ -235,18 +315,18 @@ struct RegistryCoordinatorTests {
         let early = try #require(try self.newID(after: &first, epoch: 0, self.image()))
         #expect(try self.newID(after: &lagging, epoch: 1, self.image(uncleanlyElectedIn: 1)) == early + 1_000_000)
         #expect(
-            try early > 1_000_000 && self.newID(after: &second, epoch: 0, self.image(), minutes: 10) == early + 1000)
+            try early > 1_000_000 && self.newID(after: &second, epoch: 0, self.image(), minutes: 10) == early + 600)
     }
 
-    @Test("Two restores from one store are a million ids apart at any time", arguments: [0, 2500, 5000, 7500, 9999])
-    func repeatedRestore(minutes: Int64) throws {
+    @Test("The clock tells two restores from one store apart, and each takes ten million ids at most")
+    func repeatedRestore() throws {
         var harness = RegistryHarness()
         try harness.register(700, under: "a")
         var first: Log = harness.registry.backupRecords().map { ($0, 0) }
         var second = first
-        let early = try #require(try self.newID(after: &first, epoch: MetadataLeap.epochs + 3, self.image()))
-        let late = try self.newID(after: &second, epoch: 2 * MetadataLeap.epochs + 1, self.image(), minutes: minutes)
-        #expect(late ?? 0 > early + 1_000_000)
+        let early = try self.newID(after: &first, epoch: MetadataLeap.epochs + 3, self.image())
+        let late = try self.newID(after: &second, epoch: 2 * MetadataLeap.epochs + 1, self.image(), minutes: 1)
+        #expect([early, late] == [Self.line + 10_000_000, Self.line + 10_000_060])
     }
 
     @Test("If the whole log is lost, ids follow the time")
@@ -255,6 +335,6 @@ struct RegistryCoordinatorTests {
         var second: Log = []
         let early = try #require(try self.newID(after: &first, epoch: 2, self.image(uncleanlyElectedIn: 2)))
         let late = try self.newID(after: &second, epoch: 4, self.image(uncleanlyElectedIn: 4), minutes: 10)
-        #expect(early > 1_000_000 && late == early + 2_001_000)
+        #expect(early > 1_000_000 && late == early + 2_000_600)
     }
 }

@@ -60,7 +60,7 @@ struct RegistryHarness {
         _ schema: StoredSchema, under subject: String, _ adjust: (inout Registration) -> Void = { _ in }
     ) throws -> [Int32] {
         var registration = Registration(schema, under: Subject(subject), checkedAgainst: self.registry)
-        registration.reservedID = self.registry.nextID(in: registration.subject.context)
+        registration.reservedID = self.registry.nextID
         adjust(&registration)
         return try self.make { try $0.register(registration) }.map { [$0.number, $0.id] } ?? []
     }
@@ -68,6 +68,13 @@ struct RegistryHarness {
     @discardableResult
     mutating func register(_ number: UInt64, under subject: String) throws -> [Int32] {
         try self.register(Self.schema(number), under: subject)
+    }
+
+    /// Imports a schema with the id 1, as the next version of a subject.
+    mutating func importAsFirstID(_ number: UInt64, under name: String) throws {
+        try self.setMode(.importing, of: name, force: true)
+        try self.register(Self.schema(number), under: name) { $0.id = 1 }
+        try self.setMode(.readWrite, of: name)
     }
 
     mutating func delete(_ subject: String, version: Int32? = nil, permanently: Bool = false) throws {

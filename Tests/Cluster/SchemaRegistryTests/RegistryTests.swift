@@ -5,23 +5,36 @@ import Testing
 
 @Suite("The rules of the schema registry")
 struct RegistryTests {
-    @Test("A schema has one id in all subjects of a context, and each context counts for itself")
+    @Test("A schema has one id in all subjects of a context, and all contexts share one counter")
     func ids() throws {
         var harness = RegistryHarness()
         #expect(try harness.register(7, under: "a") == [1, 1])
         #expect(try harness.register(8, under: "a") == [2, 2])
         #expect(try harness.register(7, under: "a") == [1, 1])
         #expect(try harness.register(8, under: "b") == [1, 2])
-        #expect(try harness.register(8, under: ":.other:a") == [1, 1])
+        #expect(try harness.register(8, under: ":.other:a") == [1, 3])
         #expect(try harness.register(8, under: ":.:a") == [2, 2])
+        #expect(try harness.register(9, under: "a") == [3, 4])
+    }
+
+    @Test("An id that another context has for a different schema is given to no further subject")
+    func contestedID() throws {
+        var harness = RegistryHarness()
+        try harness.importAsFirstID(7, under: "paid")
+        try harness.importAsFirstID(7, under: ":.same:paid")
+        #expect(try harness.register(7, under: "other") == [1, 1])
+        try harness.importAsFirstID(8, under: ":.eu:refunds")
+        #expect(try harness.register(8, under: ":.eu:paid") == [1, 2])
+        try harness.delete(":.eu:refunds")
+        #expect(try harness.register(8, under: ":.eu:refunds") == [2, 1])
     }
 
     @Test("An id counts in the context in which its subject has it, if the reader may use that context")
     func idsAcrossContexts() throws {
         var harness = RegistryHarness()
         try harness.register(7, under: "paid")
-        try harness.register(8, under: ":.eu:paid")
-        try harness.register(8, under: ":.eu:refunds")
+        try harness.importAsFirstID(8, under: ":.eu:paid")
+        try harness.importAsFirstID(8, under: ":.eu:refunds")
         let registry = harness.registry
         let contexts = ["paid", "refunds", "none", ":.us:refunds"].map {
             registry.key(ofID: 1, near: Subject($0))?.context.text
@@ -71,23 +84,23 @@ struct RegistryTests {
             let other = registry.alternative(to: key, near: Subject(subject)) { _ in isUsable }
             return [key, other].compactMap { $0?.context.text }
         }
-        try harness.register(7, under: ":.us:shop.Refund")
+        try harness.importAsFirstID(7, under: ":.us:shop.Refund")
         #expect(meanings("new-orders-value") == [".us"])
         #expect(meanings("new-orders-value", isUsable: false) == [])
-        try harness.register(8, under: "unrelated-value")
+        try harness.importAsFirstID(8, under: "unrelated-value")
         #expect(meanings("unrelated-value") == ["."])
-        try harness.register(9, under: ":.eu:new-orders-shop.Order")
-        try harness.register(9, under: ":.same:new-orders-shop.Order")
+        try harness.importAsFirstID(9, under: ":.eu:new-orders-shop.Order")
+        try harness.importAsFirstID(9, under: ":.same:new-orders-shop.Order")
         #expect(meanings("new-orders-value") == [".eu"])
         #expect(meanings("new-orders-value", isUsable: false) == ["."])
         #expect(meanings("new-value") == [".", ".us"])
         #expect(meanings(":.none:new-orders-value") == [])
-        try harness.register(8, under: "new-orders-Other")
+        try harness.importAsFirstID(8, under: "new-orders-Other")
         #expect(meanings("new-orders-key") == [".", ".eu"])
         try harness.delete("new-orders-Other")
         try harness.delete("new-orders-Other", permanently: true)
         #expect(meanings("new-orders-key") == [".eu"])
-        try harness.register(9, under: ":.eu:unrelated-value")
+        try harness.importAsFirstID(9, under: ":.eu:unrelated-value")
         #expect(meanings("unrelated-value") == [".", ".eu"])
         #expect(meanings(":.eu:unrelated-value") == [".eu"])
     }
@@ -129,7 +142,7 @@ struct RegistryTests {
         }
         #expect(harness.registry[SchemaKey(1)] == nil && harness.registry.size == (0, 0))
         let loaded = try RegistryHarness.load(harness.compacted.filter { $0.value != nil })
-        #expect(loaded.nextID(in: Subject.defaultContext) == 2)
+        #expect(loaded.nextID == 2)
         #expect(try harness.register(8, under: "a") == [1, 2])
     }
 
@@ -253,8 +266,8 @@ struct RegistryTests {
         var restored = RegistryHarness()
         try restored.apply(harness.registry.backupRecords())
         #expect(throws: refusal(.tooLarge)) { try restored.register(schema, under: ":.new:a") { $0.owner = "greedy" } }
-        #expect(try restored.register(schema, under: ":.c0:a") { $0.owner = "greedy" } == [1, 2])
-        #expect(try restored.register(schema, under: ":.new:a") { $0.owner = "other" } == [1, 1])
+        #expect(try restored.register(schema, under: ":.c0:a") { $0.owner = "greedy" } == [1, 501])
+        #expect(try restored.register(schema, under: ":.new:a") { $0.owner = "other" } == [1, 502])
     }
 
     @Test(

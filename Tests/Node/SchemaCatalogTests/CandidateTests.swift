@@ -24,7 +24,7 @@ struct CandidateTests {
         mutating func register(_ schema: StoredSchema, _ subject: String = "s", normalizes: Bool = false) throws {
             let stored = try self.candidate(schema, subject, normalizes: normalizes).stored
             var registration = Registration(stored, under: Subject(subject), checkedAgainst: self.registry)
-            registration.reservedID = self.registry.nextID(in: registration.subject.context)
+            registration.reservedID = self.registry.nextID
             self.apply(try self.registry.register(registration).records)
         }
     }

@@ -13,7 +13,7 @@ struct RegistrySearchTests {
         func register(_ subject: String) throws {
             let stored = StoredSchema(format: .avro, text: #""string""#)
             var registration = Registration(stored, under: Subject(subject), checkedAgainst: registry)
-            registration.reservedID = registry.nextID(in: registration.subject.context)
+            registration.reservedID = 1
             let change = try registry.register(registration)
             for record in change.records { registry.apply(record, at: registry.endOffset) }
         }

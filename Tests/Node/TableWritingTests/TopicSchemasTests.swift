@@ -22,7 +22,7 @@ import Testing
             stored.fingerprint = KafkaUUID(high: 0, low: name == rival ? 2 : 1)
             var registration = Registration(stored, under: Subject(name), checkedAgainst: registry)
             registration.owner = owner
-            registration.reservedID = registry.nextID(in: registration.subject.context)
+            registration.reservedID = 1
             let change = try registry.register(registration)
             for record in change.records { registry.apply(record, at: registry.endOffset) }
         }
@@ -33,14 +33,12 @@ import Testing
         schemas.isOpenToWriters = { $0 != "staff.Salary" && $0 != rivalResource }
         schemas.hasGroupWriter = { _ in hasGroupWriter }
         schemas.seesTopic = { $0 == Account(of: "former") }
-        var isReported = false
-        schemas.reportAmbiguity = { _ in isReported = true }
         schemas.freshness = freshness
         schemas.awaitsCopies = awaitsCopies
         let names: [SchemaFrame.Name?] = [.id(1), .id(2), nil]
         return names.map { name -> String in
             switch schemas.find(name) {
-            case .schema: isReported ? "reported" : "schema"
+            case .schema: "schema"
             case .bytes: "bytes"
             case .refused: "refused"
             case .pending: "pending"
@@ -74,36 +72,37 @@ import Testing
         let ofRecordName = try self.verdicts("shop.Order", owner: "former", .confirmed, rival: ":.a:own.Item")
         let ofMember = try self.verdicts(":.a:orders-value", owner: "member", .confirmed, hasGroupWriter: true)
         #expect(ofWriter == "refused bytes bytes")
-        #expect(ofRecordName == "reported bytes bytes")
+        #expect(ofRecordName == "refused bytes bytes")
         let ofFormerWriter = try self.verdicts("shop.Order", owner: "former", .confirmed, rival: ":.a:orders-value")
-        #expect(ofFormerWriter == "reported bytes bytes")
+        #expect(ofFormerWriter == "refused bytes bytes")
         #expect(ofMember == "refused bytes bytes")
     }
 
-    @Test("a writer's subject of a record's name casts doubt on the topic's own") func mixedStrategies() throws {
-        for (owner, expected) in [("writer", "reported"), ("stranger", "schema"), ("", "schema")] {
+    @Test("a writer's subject of a record's name makes an id ambiguous beside the topic's own") func mixedStrategies()
+        throws
+    {
+        for (owner, expected) in [("writer", "refused"), ("stranger", "schema"), ("", "schema")] {
             let found = try self.verdicts("orders-value", owner: owner, .confirmed, rival: ":.a:own.Item")
             #expect(found == "\(expected) refused refused")
         }
     }
 
-    @Test("a stranger's subject raises a finding only if it names the topic") func strangers() throws {
+    @Test("a stranger's subject counts only if it names the topic") func strangers() throws {
         let unrelated = try self.verdicts("shop.Order", owner: "stranger", .confirmed, rival: ":.a:own.Item")
         let named = try self.verdicts("shop.Order", owner: "stranger", .confirmed, rival: ":.a:orders-value")
         #expect(unrelated == "schema bytes bytes")
-        #expect(named == "reported bytes bytes")
+        #expect(named == "refused bytes bytes")
     }
 
-    @Test("an id is refused if the topic has it in two contexts, unless its own subject has it") func contexts() throws
-    {
+    @Test("an id is refused if the topic has it in two contexts, unless one is a stranger's") func contexts() throws {
         let ofTwo = try self.verdicts(":.a:orders-value", owner: "writer", .confirmed, rival: ":.b:orders-value")
         let ofOwn = try self.verdicts("orders-value", owner: "writer", .confirmed, rival: ":.b:orders-value")
         #expect(ofTwo == "refused refused refused")
-        #expect(ofOwn == "reported refused refused")
+        #expect(ofOwn == "refused refused refused")
         let ofStranger = try self.verdicts("orders-value", owner: "stranger", .confirmed, rival: ":.b:orders-value")
         #expect(ofStranger == "schema refused refused")
         let ofFormer = try self.verdicts("orders-value", owner: "former", .confirmed, rival: ":.b:orders-value")
-        #expect(ofFormer == "reported refused refused")
+        #expect(ofFormer == "refused refused refused")
     }
 
     @Test("only the topic's subjects count, and in other contexts only those of its writers") func subjects() throws {

@@ -1,6 +1,6 @@
 package import ApusCore
 
-/// A sign that records of a replica are lost or misread. Only its broker sees it, so there is no `LossReport`.
+/// A sign that records of a replica are lost or repeated. Only its broker sees it, so there is no `LossReport`.
 package struct LogIncident: Hashable, Sendable {
     package var kind: Kind
     package var partition: TopicPartition
@@ -18,8 +18,6 @@ package struct LogIncident: Hashable, Sendable {
         case undeletedRecords = "undeleted-records"
         /// A tiered log has neither its first producer snapshot nor the spare.
         case lostSnapshot = "lost-snapshot"
-        /// A reader got one of several schemas with an id. It concerns the whole topic, so partition and offset are 0.
-        case ambiguousSchema = "ambiguous-schema"
         /// A batch had the sequence numbers of a stored one, but another timestamp.
         case doubtfulRetry = "doubtful-retry"
         /// A leader has stored what may be the retry of a batch that it never copied.

@@ -15,13 +15,11 @@ enum IncidentCheck {
             let shown = (ofUsers + others).prefix(LossCheck.consequencesMax)
             let bound = recent.count >= LogIncidents.countMax ? "at least " : ""
             let texts = Self.texts(of: kind)
-            let unit: String = kind == .ambiguousSchema ? "topic" : "partition"
             var seen = Observation(
                 check: LossCheck.name, subject: "\(node) \(kind.rawValue)", severity: .warning,
-                value: "\(texts.value) in \(bound)\(Wording.count(recent.count, unit))",
+                value: "\(texts.value) in \(bound)\(Wording.count(recent.count, "partition"))",
                 cause: "\(texts.cause) The broker's log has the details.", remedy: texts.remedy)
             seen.consequences = shown.map { "\(Wording.partition($0.partition)): from offset \($0.offset)" }
-            if kind == .ambiguousSchema { seen.consequences = shown.map { "topic '\($0.partition.topic)'" } }
             seen.topics = Set(shown.map(\.partition.topic)).sorted()
             return seen
         }
@@ -67,13 +65,6 @@ enum IncidentCheck {
                 "retries may be stored twice, and aborted records may be read as committed",
                 "The first producer snapshot of a tiered log was lost, and had no spare.",
                 "If the topic has transactions, copy the partition from another replica."
-            )
-        case .ambiguousSchema:
-            return (
-                "records may be read with the wrong schema",
-                "A registry client or a table asked for an id that has different schemas in several contexts. "
-                    + "That is harmless if no producer of the topic has ever used the other context.",
-                "Keep the topic's subjects in one context, whose creator has Write on the topic, or send GUIDs."
             )
         case .doubtfulRetry:
             return (

@@ -16,7 +16,7 @@ import Telemetry
 ///
 /// If the log has diverged or the copy is very old, a new copy is read from the start. The old one serves until that is done.
 final class RegistryFollower: @unchecked Sendable {
-    // Unchecked: all but `published` is accessed on the loop only; every entry point schedules its work there.
+    // Unchecked: all but `published` and `isConfirmed` is accessed on the loop only; every entry point schedules its work there.
 
     private typealias Completion = RegistryService.Completion<Registry>
     private typealias Loaded = CoordinatorLoader<RegistryCoordinator>.Loaded
@@ -26,6 +26,7 @@ final class RegistryFollower: @unchecked Sendable {
     private let links: BrokerLinks
     private let loop: EventLoop
     private let published = Mutex(Registry())
+    private let isConfirmed = Atomic(false)
     private var loaded = Loaded(machine: RegistryCoordinator(), endOffset: 0)
     private var topic = TopicID.zero
     private var fetchedAt: Instant?
@@ -51,6 +52,9 @@ final class RegistryFollower: @unchecked Sendable {
     }
 
     var registry: Registry { self.published.withLock { $0 } }
+
+    /// Whether a leader has committed a record for this broker since its start.
+    var hasMetLeader: Bool { self.isConfirmed.load(ordering: .relaxed) }
 
     func start() { self.loop.execute { self.fetch() } }
 
@@ -136,6 +140,8 @@ final class RegistryFollower: @unchecked Sendable {
         if self.loaded.endOffset >= answer.highWatermark {
             self.published.withLock { $0 = self.loaded.machine.registry }
             self.completeWaiting()
+            // Otherwise the ids would leap when this broker becomes the leader.
+            if !self.hasMetLeader, self.asking == nil { self.ask(for: [(true, { _ in })]) }
         }
         return self.loaded.endOffset > before || self.loaded.endOffset >= answer.highWatermark
     }
@@ -158,10 +164,12 @@ final class RegistryFollower: @unchecked Sendable {
             return
         }
         self.asking = []
-        let question = ByteSlice([0, callers.contains(where: \.isConfirmed) ? 1 : 0])
+        let confirms = callers.contains(where: \.isConfirmed)
+        let question = ByteSlice([0, confirms ? 1 : 0])
         self.calls.call(.registryPosition, question, to: leader, timeout: Self.timeout) { result in
             self.loop.execute {
                 if case .success(let position) = Result(catching: { try RegistryPosition(payload: result.get()) }) {
+                    if confirms { self.isConfirmed.store(true, ordering: .relaxed) }
                     self.waiting.append((position, self.loop.now + Self.timeout, callers.map(\.completion)))
                     self.completeWaiting()
                     if !self.waiting.isEmpty {

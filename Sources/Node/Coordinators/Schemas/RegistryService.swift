@@ -36,9 +36,10 @@ package final class RegistryService: NodeComponent {
         self.services = services
         self.calls = calls
         self.creation = creation
-        self.follower = RegistryFollower(services, calls: calls, access: access)
+        let follower = RegistryFollower(services, calls: calls, access: access)
+        self.follower = follower
         self.shards = CoordinatorShards(topic: InternalTopic.schemas, services: services) { _ in
-            var machine = RegistryCoordinator()
+            var machine = RegistryCoordinator(hasMetLeader: follower.hasMetLeader)
             machine.metadataChanged(services.metadata.current.image)
             return machine
         } noteMetadata: { machine, publication in

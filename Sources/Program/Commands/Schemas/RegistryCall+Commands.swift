@@ -46,10 +46,11 @@ extension RegistryCall {
             if let error = failures.byLookup.withLock({ $0[lookup] }) { throw error }
             do {
                 let bundle = try OneShot.run { try await self.bundle(name, near: subject.description, catalog) }
-                return RecordDecoder.Source(bundle.key, in: bundle.registry, warning: bundle.warning)
+                if let cause = bundle.warning { throw Refusal(status: 409, description: cause) }
+                return RecordDecoder.Source(bundle.key, in: bundle.registry)
             } catch {
                 let failure = SchemaError(.invalidData, "\(error)")
-                let isFinal = (error as? Refusal).map { [403, 404].contains($0.status) } ?? false
+                let isFinal = (error as? Refusal).map { [403, 404, 409].contains($0.status) } ?? false
                 if !isFinal { failures.outage.withLock { $0 = "cannot get the schema with \(name): \(error)" } }
                 failures.byLookup.withLock { known in
                     if known.count >= Failures.countMax { known = [:] }

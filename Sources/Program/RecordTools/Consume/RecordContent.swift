@@ -81,10 +81,6 @@ package struct RecordContent {
                 report("the \(search.isKey ? "key" : "value") at offset \(record.offset) is not decoded: \(error)")
             }
         }
-        for case let warning? in [keys.warning, values.warning] where self.isNew(warning) {
-            report(
-                "warning: records of \(topic) may be misread, first at offset \(record.offset): \(warning.printable)")
-        }
         for case let failure? in [keys.failure, values.failure] where self.isNew(failure.cause.message) {
             report("warning: matches in \(topic) may be missing; \(failure.message.printable)")
         }

@@ -201,9 +201,9 @@ package final class Call: Sendable {
     }
 
     /// Begins a streamed response. It ends when the handler returns, and is aborted if the handler throws.
-    package func begin<Value>(_ reply: Reply<Value>, headers: [(String, String)] = []) async throws {
+    package func begin<Value>(_ reply: Reply<Value>) async throws {
         self.progress.withLock { $0 = .streaming }
-        self.exchange.begin(status: reply.status, headers: [self.exchange.contentType(reply.type)] + headers)
+        self.exchange.begin(status: reply.status, headers: [self.exchange.contentType(reply.type)])
     }
 
     /// Returns when there is room for more. Throws if the client has left.

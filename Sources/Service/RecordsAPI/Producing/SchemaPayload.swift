@@ -135,7 +135,8 @@ final class PayloadEncoder: Sendable {
                 payload = NewRecord.Payload(format: .init(parsed.schema.format), bytes: bytes, schemaID: parsed.id)
                 payload?.origin = parsed.origin
             } catch {
-                guard choice.isImplied, let plain = NewRecord.untyped(json), plain.format == .binary else {
+                let mayBeBinary = choice.isImplied && (error as? SchemaError)?.code != .ambiguous
+                guard mayBeBinary, let plain = NewRecord.untyped(json), plain.format == .binary else {
                     throw APIError(error).inside(isKey ? "key" : "value")
                 }
                 payload = NewRecord.Payload(format: .binary, bytes: plain.bytes)
@@ -208,7 +209,7 @@ final class PayloadEncoder: Sendable {
             let version = try registry.version(choice.version, of: subject)
             return (SchemaKey(version.id, in: subject.context), registry)
         }
-        var found = try await self.access.find(.id(id), near: usual, self.call)
+        var found = try await self.access.findUnambiguous(.id(id), near: usual, self.call)
         if choice.id == nil, found.key.context != usual.context {
             // The id comes from the context of `usual`, and means another schema elsewhere.
             found = try await self.access.find(.id(id), near: usual.wholeContext, self.call)

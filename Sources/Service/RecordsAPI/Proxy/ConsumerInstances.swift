@@ -28,7 +28,6 @@ package final class ConsumerInstances: NodeComponent {
         let instance: ConsumerInstance
         var usedAt: Instant
         var requestCount = 0
-        var warnedAt: Instant?
     }
 
     private struct State {
@@ -42,24 +41,17 @@ package final class ConsumerInstances: NodeComponent {
     private let control: EventLoop
     private let idleMax: Interval
     private let subscriptions = SubscriptionBudget()
-    private let log: Logger
-    private let warningLines = AccountLineLimits()
     private let state: Mutex<State>
-
-    /// Between the warnings that an instance logs. Each fetch from an ambiguous topic has a warning.
-    private static let warningPause = Interval.seconds(600)
 
     /// - Parameters:
     ///   - countMax: of all accounts. Each may have half of what the others leave.
     ///   - idleMax: an instance without a request for this long is deleted.
     package init(
-        clients: ServiceClients, control: EventLoop, countMax: Int, idleMax: Interval, log: Logger,
-        metrics: MetricRegistry
+        clients: ServiceClients, control: EventLoop, countMax: Int, idleMax: Interval, metrics: MetricRegistry
     ) {
         self.clients = clients
         self.control = control
         self.idleMax = idleMax
-        self.log = log
         self.state = Mutex(State(places: SharedBudget(limit: countMax)))
         metrics.gauge("apus_rest_consumer_instances", "Consumer instances of REST Proxy v2 on this broker.") {
             [weak self] in
@@ -111,24 +103,6 @@ package final class ConsumerInstances: NodeComponent {
             }
         }
         return try await body(instance)
-    }
-
-    /// Logs a warning, unless the instance has done so recently or its account has used up its lines.
-    func report(_ warning: PollWarning, of name: Name, _ call: Call) {
-        let now = call.admin.cluster.now
-        let omitted = self.state.withLock { state -> Int? in
-            if let last = state.entries[name]?.warnedAt, now - last < Self.warningPause { return nil }
-            guard let count = self.warningLines.admit(call.caller.account, now: now) else { return nil }
-            state.entries[name]?.warnedAt = now
-            return count
-        }
-        guard let omitted else { return }
-        var fields: LogFields = [
-            "principal": .text(name.owner.text.excerpt), "group": .text(name.group.text.excerpt),
-            "instance": .text(name.instance.text.excerpt), "warning": .text(warning.text),
-        ]
-        fields.add(omitted: omitted, as: "lines_left_out")
-        self.log.warn("a REST consumer got ambiguous records", fields)
     }
 
     /// The caller closes the instance.

@@ -325,7 +325,6 @@ struct ConsumerRoutes: Sendable {
             o.field("offset", .number64) { $0.offset.rawValue }
         }
         return Route(proxy: .get, Self.path + "/records", id: "proxyFetch", "Fetch the next records.") { r in
-            r.discussion = "The header \(PollWarning.headerName) reports records that may be misread."
             let name = r.instanceName()
             let timeout = r.query(
                 "timeout", .int(-1...Int(Int32.max)), default: -1, "The milliseconds to wait for a record.")
@@ -341,13 +340,8 @@ struct ConsumerRoutes: Sendable {
                     let wait = call[timeout] < 0 ? instance.settings.wait : .milliseconds(Int64(call[timeout]))
                     return try await self.poll(instance, bytesMax: call[size], waiting: wait, call)
                 }
-                var headers: [(String, String)] = []
-                if let warning = PollWarning(about: records) {
-                    headers.append((PollWarning.headerName, warning.headerValue))
-                    self.instances.report(warning, of: name(call), call)
-                }
                 // The server may replace a whole response to GET by an error, but not a streamed one.
-                try await call.begin(reply, headers: headers)
+                try await call.begin(reply)
                 try await call.write(output.list.bytes(records))
             }
         }

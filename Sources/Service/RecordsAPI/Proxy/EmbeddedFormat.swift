@@ -27,24 +27,22 @@ enum EmbeddedFormat: String, CaseIterable, Sendable {
         }
     }
 
-    /// A key or a value as the JSON of a response, with a warning if its writer may have meant something else.
+    /// A key or a value as the JSON of a response.
     ///
     /// - Parameter decoder: nil if the registry is off.
-    func decode(_ part: FoundRecord.Bytes?, _ decoder: RecordDecoder?) throws(SchemaError)
-        -> (json: [UInt8], warning: String?)
-    {
-        guard let part else { return (Array("null".utf8), nil) }
+    func decode(_ part: FoundRecord.Bytes?, _ decoder: RecordDecoder?) throws(SchemaError) -> [UInt8] {
+        guard let part else { return Array("null".utf8) }
         switch self {
         case .binary:
             let json: [UInt8] = [UInt8(ascii: "\"")] + Base64.encode(part.shown.array) + [UInt8(ascii: "\"")]
-            return (json, nil)
+            return json
         case .json:
             var reader = JSONReader<SyntaxError>(part.shown.array, dialect: .deep)
             do {
                 let json = try reader.raw()
                 try reader.finish()
                 // Outside of strings, a line break is space. Some clients read a response as one line.
-                return (json.filter { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }, nil)
+                return json.filter { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
             } catch {
                 throw error.schemaError(.invalidData)
             }
@@ -52,8 +50,7 @@ enum EmbeddedFormat: String, CaseIterable, Sendable {
             guard let frame = part.frame, let decoder else {
                 throw SchemaError(.invalidData, "it names no schema of the registry")
             }
-            let decoded = decoder.decode(frame, style: .complete)
-            return (try decoded.json.get(), decoded.warning)
+            return try decoder.decode(frame, style: .complete).json.get()
         }
     }
 }

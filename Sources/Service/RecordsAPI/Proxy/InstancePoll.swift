@@ -222,8 +222,7 @@ struct InstancePoll: Sendable {
                     let key = try format.decode(record.key, decoder)
                     let value = try format.decode(record.value, decoder)
                     let entry = PolledRecords.Record(
-                        topic: topic, partition: record.partition, offset: record.offset,
-                        key: key.json, value: value.json, keyWarning: key.warning, valueWarning: value.warning)
+                        topic: topic, partition: record.partition, offset: record.offset, key: key, value: value)
                     let storedSize = (record.key?.size ?? 0) + (record.value?.size ?? 0)
                     if result.polled.append(entry, storedSize: storedSize) { continue }
                 }

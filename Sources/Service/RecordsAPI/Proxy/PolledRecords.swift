@@ -19,24 +19,14 @@ package struct PolledRecords: Sendable {
         /// JSON.
         let key: [UInt8]
         let value: [UInt8]
-        /// Why the writer may have meant another key or value.
-        let keyWarning: String?
-        let valueWarning: String?
 
-        package init(
-            topic: String, partition: PartitionIndex, offset: Offset, key: [UInt8], value: [UInt8],
-            keyWarning: String? = nil, valueWarning: String? = nil
-        ) {
+        package init(topic: String, partition: PartitionIndex, offset: Offset, key: [UInt8], value: [UInt8]) {
             self.topic = topic
             self.partition = partition
             self.offset = offset
             self.key = key
             self.value = value
-            self.keyWarning = keyWarning
-            self.valueWarning = valueWarning
         }
-
-        var hasWarning: Bool { self.keyWarning != nil || self.valueWarning != nil }
     }
 
     private static let countMax = 10_000

@@ -20,7 +20,6 @@ struct DecodedPart: Sendable {
     private var isText = false
     private var isTruncated = false
     private var error: String?
-    private var warning: String?
 
     static let output = Output<DecodedPart>.object("DecodedData") { o in
         o.optional("schema_id", .int32) { $0.schema?.id }
@@ -44,7 +43,6 @@ struct DecodedPart: Sendable {
         ) { $0.data == nil ? nil : $0 }
         o.optional("truncated", .bool) { $0.isTruncated ? true : nil }
         o.optional("error", .string, "Why it has no data.") { $0.error }
-        o.optional("warning", .string, "Why the writer may have meant another schema or message.") { $0.warning }
     }
 
     fileprivate var size: Int { self.data?.count ?? 0 }
@@ -57,7 +55,6 @@ struct DecodedPart: Sendable {
         else { return nil }
         self.schema = decoded?.schema
         self.version = decoded?.version
-        self.warning = decoded?.warning
         switch result {
         case .failure(let error): self.error = error.message
         case .success(let json):

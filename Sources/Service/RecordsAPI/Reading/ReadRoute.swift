@@ -232,13 +232,10 @@ struct ReadRoute: Sendable {
         return doubts
     }
 
-    /// The warning about an ambiguous record, or else about the first path that the scanned records lack.
+    /// The warning about the first path that the scanned records lack.
     ///
     /// - Throws: 400 instead if the search has no further records that could have the path.
     private static func warning(about filter: RecordFilter, isWholeSearch: Bool) throws(APIError) -> String? {
-        if let ambiguity = filter.values.warning ?? filter.keys.warning {
-            return "The search may have misread records: \(ambiguity)"
-        }
         for doubt in filter.doubts {
             guard let problem = doubt.problem else { continue }
             if isWholeSearch { throw APIError.invalid(problem, field: doubt.origin) }
@@ -314,7 +311,7 @@ struct ReadRoute: Sendable {
         o.optional("incomplete", .bool, "Whether the search met records that cost too much or do not decode.") {
             $0.scan.omission == nil ? nil : true
         }
-        o.optional("warning", .string, "Of skipped records, an ambiguous schema, or a path that no record had yet.") {
+        o.optional("warning", .string, "Of skipped records, or a path that no record had yet.") {
             $0.warning
         }
     }

@@ -43,9 +43,11 @@ extension RegistryAccess {
             guard registry.isCertain(key, for: name, near: subject) || lag.admitUncertainSchema() else {
                 throw SchemaError(.invalidData, "the registry does not respond, so the context of \(name) is unknown")
             }
+            if let cause = call.ambiguity(of: name, readAs: key, near: subject, in: registry) {
+                throw SchemaError(.ambiguous, cause)
+            }
             return RecordDecoder.Source(
-                key, in: registry, version: Self.version(of: key, near: subject.in(key.context), in: registry, call),
-                warning: call.ambiguity(of: name, readAs: key, near: subject, in: registry))
+                key, in: registry, version: Self.version(of: key, near: subject.in(key.context), in: registry, call))
         }
     }
 

@@ -10,7 +10,7 @@ import { highlighted } from "../../ui/code.js";
 import { copyable, openDialog } from "../../ui/dialog.js";
 import { failure, loading } from "../../ui/states.js";
 import { table, textColumn } from "../../ui/table.js";
-import { button, facts, iconButton, link, mono, muted, name, notice } from "../../ui/widgets.js";
+import { button, facts, iconButton, link, mono, muted, name } from "../../ui/widgets.js";
 import { editAndSend, produceAgain } from "./produce.js";
 import { readings, standard, whole } from "./reader.js";
 
@@ -56,7 +56,6 @@ function part(title, content, file) {
       content.decoded && schemaLink(content.decoded),
       iconButton("download", `Download the ${title.toLowerCase()}`, () => download(file, decode(content))),
     ),
-    content.decoded?.warning && notice("warn", `This may be misread: ${content.decoded.warning}.`),
     copyable(
       text ?? content.data,
       `the ${title.toLowerCase()}${isText || content.type === "STRING" ? "" : " in base64"}`,
