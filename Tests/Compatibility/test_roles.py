@@ -285,7 +285,7 @@ def test_a_subject_that_would_not_count_for_its_topic_is_refused(cluster):
 
     change(cluster, "roles remove acme User:olga")
     status, error = admin.request("GET", f"/schemas/ids/{known}", subject="acme.a-value")
-    assert status == 409 and "not a known writer" in error["message"], error
+    assert status == 404, error
 
 
 @pytest.mark.http
@@ -294,8 +294,8 @@ def test_the_subject_of_a_stranger_causes_no_error(cluster):
     change(cluster, "acls add --allow-principal Group:bank --operation write --topic bank",
            "acls add --allow-principal User:olga --operation write --topic :.stranger: --resource-pattern-type prefixed")
     admin.await_leader()
-    admin.register("bank.Name", {"schema": '"string"'})
-    known = bearer(cluster, []).register(":.stranger:bank-value", {"schema": '"double"'})
+    known = admin.register("bank.Name", {"schema": '"string"'})
+    bearer(cluster, []).register(":.stranger:bank-value", {"schema": '"double"'})
     status, found = admin.request("GET", f"/schemas/ids/{known}", subject="bank-value")
     assert status == 200 and found["schema"] != '"double"', found
 

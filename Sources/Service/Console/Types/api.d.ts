@@ -507,8 +507,6 @@ declare namespace API {
     truncated?: boolean;
     /** Why it has no data. */
     error?: string;
-    /** Why the writer may have meant another schema or message. */
-    warning?: string;
   }
 
   interface Decommission {
@@ -1445,7 +1443,7 @@ declare namespace API {
     partitions: ReadProgress[];
     /** Whether the search met records that cost too much or do not decode. */
     incomplete?: boolean;
-    /** Of skipped records, an ambiguous schema, or a path that no record had yet. */
+    /** Of skipped records, or a path that no record had yet. */
     warning?: string;
   }
 
