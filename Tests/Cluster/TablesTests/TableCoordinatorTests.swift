@@ -27,6 +27,26 @@ struct TableCoordinatorTests {
         try bench.expect([file], upTo: 10)
     }
 
+    @Test("the record of a commit fits into a batch, with the most partitions and whatever their history is")
+    func recordSize() throws {
+        let bench = try TableBench()
+        var proposal = try bench.proposal()
+        proposal.ranges[0].end.plans = [String(repeating: "p", count: 1000)]
+        try bench.commit(proposal)
+        var record = try #require(bench.records.last)
+        var summary = try #require(bench.summary)
+        var position = try #require(summary.positions[0])
+        (position.offset, position.markersEnd) = (Offset(1 << 60), Offset(1 << 60))
+        (position.epoch, position.markersEpoch) = (LeaderEpoch(Int32.max), LeaderEpoch(Int32.max))
+        var sizes: [Int] = []
+        for positions in [[:], [PartitionIndex(Int32(TableFeature.partitionsMax)): position]] {
+            summary.positions = positions
+            record.value = .committed(summary)
+            sizes.append(try record.encoded().value?.count ?? 0)
+        }
+        #expect(sizes[0] + (sizes[1] - sizes[0]) * TableFeature.partitionsMax < (8 << 20) - 1024)
+    }
+
     @Test("after a kill at any step of a commit, the rows match the position", arguments: 0...5)
     func kill(stepCount: Int) throws {
         let bench = try TableBench()

@@ -6,6 +6,8 @@ package enum TableFeature {
     package static let range = FeatureRange(min: 0, max: 1)
     /// How many tables may be switched on. One coordinator keeps the metadata of all of them in memory.
     package static let countMax = 1000
+    /// Of a table's topic. The record of a commit has up to 55 bytes for each, and must fit into a batch of 8 MiB.
+    package static let partitionsMax = 150_000
 
     /// Why no table can be switched on; nil if one can. Any broker may come to lead its topic or to coordinate it.
     package static func refusal(in image: MetadataImage) -> String? {

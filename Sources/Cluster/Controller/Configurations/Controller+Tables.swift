@@ -8,6 +8,16 @@ extension Controller {
         return before.isOn && (!after.isOn || after.holdMilliseconds < before.holdMilliseconds)
     }
 
+    static func checkTable(of topic: TopicImage, growingTo count: Int32, in image: MetadataImage)
+        throws(ControllerError)
+    {
+        guard Int(count) > TableFeature.partitionsMax, image.tableConfig(ofTopic: topic.name).isOn else { return }
+        throw ControllerError(
+            .invalidPartitions,
+            "A topic with a table has at most \(TableFeature.partitionsMax) partitions. Add fewer, or set apus.table=off."
+        )
+    }
+
     /// Checks the table of a topic with new configs. It can always be switched off.
     static func checkTable(
         of topic: String, changingFrom old: [String: String], to new: [String: String], in draft: inout RecordDraft
@@ -58,6 +68,9 @@ extension RecordDraft {
 
     fileprivate mutating func refusal(ofNewTable topic: String) -> String? {
         if topic.hasPrefix("__") || InternalTopic.isInternal(topic) { return "its name is that of an internal topic" }
+        guard self.image.topic(named: topic)?.partitions.count ?? 0 <= TableFeature.partitionsMax else {
+            return "it has more than \(TableFeature.partitionsMax) partitions; copy its records to a topic with fewer"
+        }
         if let refusal = TableFeature.refusal(in: self.image) { return refusal }
         if self.tables == nil {
             self.tables = [:]

@@ -95,6 +95,7 @@ extension Controller {
                 "The topic \(request.name) currently has \(present) partition(s); \(request.count) would not be an "
                     + "increase.")
         }
+        try Self.checkTable(of: topic, growingTo: request.count, in: draft.image)
         guard !InternalTopic.isInternal(topic.name) || topic.name == InternalTopic.probe else {
             throw ControllerError(
                 .invalidPartitions,

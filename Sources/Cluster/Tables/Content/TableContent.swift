@@ -78,7 +78,7 @@ struct TableContent: Sendable {
     var summary: TableSummary {
         let files = self.files.values.map { $0.file }
         return TableSummary(
-            topic: TopicID(self.key.table), metadata: self.key, positions: self.ledger.positions,
+            topic: TopicID(self.key.table), metadata: self.key, positions: self.ledger.positions.mapValues(\.brief),
             rowCount: Self.rowCount(of: files), byteCount: files.reduce(Int64(0)) { $0.addingClamped($1.byteCount) },
             fileCount: files.count, snapshotCount: self.metadata.snapshots.count,
             committedAt: Timestamp(self.metadata.currentSnapshot?.timestampMs ?? self.metadata.updatedMs),

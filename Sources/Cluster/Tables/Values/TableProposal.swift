@@ -61,6 +61,14 @@ package struct TablePosition: Hashable, Sendable {
         self.markersEnd > self.offset ? TablePosition(offset: self.markersEnd, epoch: self.markersEpoch) : nil
     }
 
+    /// The part for a `TableSummary`, whose size must be bounded. The whole position is in the table's metadata file.
+    package var brief: TablePosition {
+        var brief = TablePosition(offset: self.offset, epoch: self.epoch)
+        brief.markersEnd = self.markersEnd
+        brief.markersEpoch = self.markersEpoch
+        return brief
+    }
+
     package init(offset: Offset, epoch: LeaderEpoch) {
         self.offset = offset
         self.epoch = epoch

@@ -6,6 +6,7 @@ package struct TableSummary: Equatable, Sendable {
     package var topic: TopicID
     /// The current metadata file.
     package var metadata: TableKey
+    /// Only their `brief` parts.
     package var positions: [PartitionIndex: TablePosition]
     /// Without deleted rows.
     package var rowCount: Int64

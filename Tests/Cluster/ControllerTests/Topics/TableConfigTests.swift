@@ -55,6 +55,28 @@ struct TableConfigTests {
         #expect(code == .unsupportedVersion)
     }
 
+    @Test(
+        "A topic with more partitions than a commit can hold gets no table, and one with a table does not grow that far"
+    )
+    func widePartitions() throws {
+        var test = try Self.cluster()
+        _ = try test.enroll(1, with: Self.features)
+        var partition = PartitionRecord()
+        partition.topicId = try #require(test.image.topicIDs["a.b"])
+        (partition.replicas, partition.isr, partition.leader) = ([1], [1], 1)
+        let records = (1...Int32(TableFeature.partitionsMax)).map { index in
+            partition.partitionId = PartitionIndex(index)
+            return MetadataRecord.partition(partition)
+        }
+        _ = try test.run { _, _ in CommandResult(records: records, response: ()) }
+        #expect(try ["a.b", "A_B"].map { try test.accepts($0, ["apus.table": "append"]) } == [false, true])
+        var request = CreatePartitionsRequest()
+        request.topics = [.init()]
+        (request.topics[0].name, request.topics[0].count) = ("A_B", Int32(TableFeature.partitionsMax + 1))
+        let results = try test.run { $0.createPartitions(request, context: $1) }.response.results
+        #expect(results.map { $0.errorMessage?.hasPrefix("A topic with a table") } == [true])
+    }
+
     @Test("Internal topics, case twins, another mode and configs that the mode would ignore are refused")
     func refusals() throws {
         var test = try Self.cluster()
