@@ -33,6 +33,13 @@ package enum MirrorChange: Equatable, Sendable {
     /// The most partitions that one change adds, and the most topics that it has. Its records must fit into a batch.
     package static let partitionsMax = 4000
     package static let topicsMax = 200
+
+    /// The change with the next revision of the link that it replaces, even if the link's values stay.
+    package var revised: MirrorChange {
+        guard case .replace(let old, var new) = self else { return self }
+        new.revision = old.revision + 1
+        return .replace(old, by: new)
+    }
 }
 
 /// A topic as the source describes it.

@@ -102,7 +102,8 @@ package struct Mirrors: Sendable {
     }
 
     /// Creates, replaces or deletes a link, and waits until this broker knows that.
-    package func commit(_ change: MirrorChange) async throws(MirrorRefusal) {
+    package func commit(_ given: MirrorChange) async throws(MirrorRefusal) {
+        let change = self.image.isUpgraded ? given.revised : given
         // A controller of 0.3.0 would drop the fields that it does not know.
         var extends = false
         if case .create(let link) = change { extends = link.isExtended }

@@ -96,6 +96,25 @@ struct MirrorTurnTests {
         try sealed.activate(refusal: .policyViolation)
     }
 
+    @Test("A pause that is resent or delayed cannot undo a later resume", arguments: [true, false])
+    func latePause(wasCommitted: Bool) throws {
+        var site = try TurningSite()
+        try site.move(.failOver)
+        try site.activate()
+        func change(to state: MirrorLink.State) throws -> MirrorChange {
+            let old = try #require(site.test.image.mirrorLink(id: 7))
+            var new = old
+            new.state = state
+            return MirrorChange.replace(old, by: new).revised
+        }
+        let pause = try change(to: .paused)
+        for _ in 0..<(wasCommitted ? 2 : 0) { try site.change(pause) }
+        let resume = try change(to: .active)
+        try site.change(resume)
+        try site.change(pause, refusal: .policyViolation)
+        #expect(site.test.image.mirrorLink(id: 7)?.state == .active)
+    }
+
     @Test("A new mirror topic has the source's starts, and they leave room for its gaps")
     func seenStarts() throws {
         var site = try TurningSite()
