@@ -69,7 +69,7 @@ def omitted(answer):
 
 
 def test_a_record_keeps_its_schema_through_a_failover(mirror):
-    topic = begin(mirror, "--schemas")
+    topic = begin(mirror)
     ids = [write(mirror.source, topic, PAID)]
     mirror.await_ends(topic)
     ids.append(mirror.source.registry.register("unseen-value", SHIPPED))
@@ -82,7 +82,7 @@ def test_a_record_keeps_its_schema_through_a_failover(mirror):
 
 
 def test_ids_leap_also_if_the_mirror_copies_no_schemas_and_is_deleted(mirror):
-    topic = begin(mirror)
+    topic = begin(mirror, "--no-schemas")
     theirs = write(mirror.source, topic, PAID)
     mirror.run("failover")
     mirror.run("delete")

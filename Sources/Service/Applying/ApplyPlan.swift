@@ -90,6 +90,7 @@ package struct ApplyPlan: Sendable {
     /// A file that omits one of these accepts any value.
     private static let optionalFields = [
         "partitions", "replicas", "iterations", "compatibility", "storage", "replication_factor", "start", "state",
+        "schemas", "queues",
     ]
 
     /// - Parameter resources: with distinct keys.

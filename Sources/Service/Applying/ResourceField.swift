@@ -77,8 +77,8 @@ struct ResourceField: Sendable {
             return [
                 Self("source", or: nil), Self("topics", .list(.text), or: all), Self("groups", .list(.text), or: all),
                 Self("exclude", .list(.text), or: .array([])), Self("reserved_topics", .list(.text), or: .array([])),
-                Self("acls", .flag, or: .boolean(false)), Self("schemas", .flag, or: .boolean(false)),
-                Self("queues", .flag, or: .boolean(false)), Self("throttle", .integer(1024...(1 << 40))),
+                Self("acls", .flag, or: .boolean(false)), Self("schemas", .flag),
+                Self("queues", .flag), Self("throttle", .integer(1024...(1 << 40))),
                 Self("storage", .choice(["local", "tiered", "cloud"])), Self("replication_factor", Self.factor),
                 Self("start"),
             ]

@@ -179,26 +179,30 @@ package final class MirrorRoutes: Sendable {
                 "topics", Self.pattern.list(1...100), default: [".*"], "Regular expressions for whole names.")
             let excluded = r.field("exclude", Self.pattern.list(0...100), default: [], "Topics to leave out.")
             let groups = r.field("groups", Self.pattern.list(0...100), default: [".*"])
-            let (acls, schemas) = (r.field("acls", .bool, default: false), r.field("schemas", .bool, default: false))
+            let acls = r.field("acls", .bool, default: false)
+            let schemas = r.field("schemas", optional: .bool, "By default, if both clusters have a registry.")
             let throttle = r.field("throttle", optional: Self.throttle, "Bytes per second for each broker.")
             let storage = r.field("storage", optional: Input<MirrorLink.Storage>.cases())
             let factor = r.field("replication_factor", optional: .int32(1...Int32(Int16.max)))
             let start = r.field("start", optional: Self.start, "beginning (the default), end, or a time.")
             let reserved = r.field("reserved_topics", Self.pattern.list(0...100), default: [], Self.reserved)
-            let queues = r.field("queues", .bool, default: false, Self.queues)
+            let queues = r.field("queues", optional: .bool, Self.queues + " By default, if the source has them.")
             let isDryRun = r.field("dry_run", .bool, default: false, "Only tell what would be copied.")
             r.authorize { call in try call.require(.alter, on: .cluster) }
             return r.returns(MirrorShapes.preview) { call in
                 let id = self.random.withLock { Int64(bitPattern: $0.next()) }
                 var link = MirrorLink(name: call[name], id: id, file: call[file])
                 (link.topics, link.excludedTopics, link.groups) = (call[topics], call[excluded], call[groups])
-                (link.copiesACLs, link.copiesSchemas, link.throttle) = (call[acls], call[schemas], call[throttle])
+                (link.copiesACLs, link.copiesSchemas, link.throttle) = (
+                    call[acls], call[schemas] ?? false, call[throttle]
+                )
                 (link.storage, link.replicationFactor) = (call[storage], call[factor])
                 link.start = call[start] ?? .beginning
                 link.reservedTopics = call[reserved]
-                link.copiesQueues = call[queues]
+                link.copiesQueues = call[queues] ?? false
                 try await Self.check(new: link, call)
-                let preview = try await self.mirrors.preview(link, clusterID: call.node.clusterID)
+                let preview = try await self.mirrors.preview(
+                    link, schemas: call[schemas], queues: call[queues], clusterID: call.node.clusterID)
                 guard !call[isDryRun] else { return (preview, false) }
                 try await call.audit("mirror:\(link.name)") { try await self.mirrors.commit(.create(preview.link)) }
                 var created = preview

@@ -223,6 +223,6 @@ extension Mirrors {
             localID: configuration.nodeID, metadata: metadata, calls: calls, clients: clients,
             files: configuration.mirrorDirectory.map {
                 SourceFiles(directory: $0, fileSystem: platform.fileSystem, pool: platform.pool)
-            }, registry: registry)
+            }, hasRegistry: configuration.settings.boolean("apus.schema.registry.enable"), registry: registry)
     }
 }

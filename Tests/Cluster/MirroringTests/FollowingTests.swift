@@ -91,6 +91,14 @@ struct FollowingTests {
         #expect(copy.omissions.map(\.name) == ["orders: min.insync.replicas=1"])
     }
 
+    @Test("validation and deletion protection are copied where the source sets them, but not by an earlier mirror")
+    func safeguards() {
+        let own = ["apus.deletion.protection", "confluent.value.schema.validation"]
+        let values = [own[0]: "true", own[1]: "true", "confluent.key.schema.validation": "false"]
+        let copies = [true, false].map { ConfigCopy(of: "orders", values: values, own: Set(own), withSafeguards: $0) }
+        #expect(copies.map { $0.configs.map(\.name) } == [own, []])
+    }
+
     @Test("inherited values are left out, unless they differ or guard tombstones", arguments: ["delete", "compact"])
     func inheritedConfigs(policy: String) {
         var values = [

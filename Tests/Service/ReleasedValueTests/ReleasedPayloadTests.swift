@@ -106,9 +106,10 @@ struct ReleasedPayloadTests {
         link.storage = .cloud
         try self.check(
             MirrorChange.create(link), is: "0000026c0e026600076163746976650202610102032e2a010001100106636c6f756400",
-            appending: "ff00070d4d6972726f724c696e6b2e30020300010d4d6972726f724c696e6b2e31020300000d4d6972726f724c"
+            appending: "ff00090d4d6972726f724c696e6b2e30020300010d4d6972726f724c696e6b2e31020300000d4d6972726f724c"
                 + "696e6b2e32020300000d4d6972726f724c696e6b2e33020300000d4d6972726f724c696e6b2e34020300010d4d"
-                + "6972726f724c696e6b2e3502030000")
+                + "6972726f724c696e6b2e35020300000d4d6972726f724c696e6b2e36020300000d4d6972726f724c696e6b2e37"
+                + "02030000")
         var topic = MirrorTopic(link: "l", sourceID: self.id.topicID, followsConfigs: true, at: 5)
         topic.safeSince = 4
         try self.check(

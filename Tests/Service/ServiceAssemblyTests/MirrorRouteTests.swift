@@ -88,9 +88,26 @@ struct MirrorRouteTests {
         }
     }
 
+    @Test("a new mirror copies queues, validation and deletion protection, and no schemas without a registry")
+    func defaults() throws {
+        try self.run(canTurn: true) { api in
+            let keys = ["apus.deletion.protection", "confluent.value.schema.validation"]
+            try api.withSource { source in
+                try await source.setOffsets([Self.orders: 1], of: "q", isShareGroup: true)
+                try await source.alter(.topic("orders"), keys.map { SettingChange(.set, $0, "true") })
+            }
+            try api.play(
+                "until GET mirrors/old -> 200 equal_groups=2; queues=true; schemas=false\nPOST mirrors/old/sync -> 200")
+            for key in keys {
+                #expect(try api.withKafka { try await Admin($0).setting(key, of: ["orders"]) } == ["orders": "true"])
+            }
+        }
+    }
+
     @Test("a queue is reported until queues are copied, and is not set back after it has worked here")
     func queue() throws {
         try self.run(canTurn: true) { api in
+            try api.play(#"PATCH mirrors/old {"queues":false} -> 200"#)
             try api.withSource { try await $0.setOffsets([Self.orders: 1], of: "q", isShareGroup: true) }
             try api.play(
                 """

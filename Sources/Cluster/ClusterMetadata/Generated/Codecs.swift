@@ -277,6 +277,7 @@ extension MirrorLink: ConfigPart {
         self.hasStarted = try reader.tagged("MirrorLink.3", or: false as Bool)
         self.reservedTopics = try reader.tagged("MirrorLink.4", or: [] as [String])
         self.copiesQueues = try reader.tagged("MirrorLink.5", or: false as Bool)
+        self.copiesSafeguards = try reader.tagged("MirrorLink.6", or: false as Bool)
         self.revision = try reader.tagged("MirrorLink.7", or: 0 as Int64)
     }
     package func encode(into writer: inout PartWriter) {
@@ -299,6 +300,7 @@ extension MirrorLink: ConfigPart {
         writer.put(self.hasStarted as Bool, tagged: "MirrorLink.3")
         writer.put(self.reservedTopics as [String], tagged: "MirrorLink.4")
         writer.put(self.copiesQueues as Bool, tagged: "MirrorLink.5")
+        writer.put(self.copiesSafeguards as Bool, tagged: "MirrorLink.6")
         writer.put(self.revision as Int64, tagged: "MirrorLink.7")
     }
 }

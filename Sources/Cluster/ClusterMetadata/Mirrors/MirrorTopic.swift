@@ -200,4 +200,10 @@ package enum FollowedConfigs {
         "min.cleanable.dirty.ratio", "min.compaction.lag.ms", "retention.bytes", "retention.ms", "segment.bytes",
         "segment.jitter.ms", "segment.ms",
     ]
+
+    /// These are copied where the source sets them. They can be changed here, so that a copy can still be deleted.
+    package static let safeguards: Set<String> = [
+        "apus.deletion.protection", "confluent.key.schema.validation", "confluent.key.subject.name.strategy",
+        "confluent.value.schema.validation", "confluent.value.subject.name.strategy",
+    ]
 }

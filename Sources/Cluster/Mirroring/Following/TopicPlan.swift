@@ -113,7 +113,7 @@ package struct ConfigCopy: Equatable, Sendable {
     private static let limits = ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"]
 
     /// - Parameter own: the names that are set for the topic itself.
-    package init(of topic: String, values: [String: String], own: Set<String>) {
+    package init(of topic: String, values: [String: String], own: Set<String>, withSafeguards: Bool = false) {
         var values = values
         if let limit = values.removeValue(forKey: Self.difference) {
             for name in Self.limits where values[name] == nil || own.contains(Self.difference) && !own.contains(name) {
@@ -122,7 +122,8 @@ package struct ConfigCopy: Equatable, Sendable {
         }
         for (name, value) in values.sorted(by: { $0.key < $1.key }) {
             let reason: String
-            if FollowedConfigs.names.contains(name) {
+            let isSafeguard = withSafeguards && own.contains(name) && FollowedConfigs.safeguards.contains(name)
+            if FollowedConfigs.names.contains(name) || isSafeguard {
                 guard let problem = ConfigTable.topic.problem(of: name, value) else {
                     self.configs.append(FollowedTopic.Config(name, value))
                     continue

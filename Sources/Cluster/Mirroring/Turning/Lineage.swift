@@ -65,6 +65,7 @@ package struct Lineage: Equatable, Sendable {
         link.copiesACLs = self.link.copiesACLs
         link.copiesSchemas = self.link.copiesSchemas
         link.copiesQueues = true
+        link.copiesSafeguards = self.link.copiesSafeguards
         link.storage = own?.storage
         link.replicationFactor = own?.replicationFactor
         link.throttle = own?.throttle

@@ -71,8 +71,10 @@ enum MirrorCommand {
             self.patterns(
                 "--groups", "The groups whose offsets are copied; '' for none" + (isNew ? "; default: all." : ".")),
             .flag("--acls", "Also copy the ACLs of topics, groups and transactional ids."),
-            .flag("--schemas", "Also import the source's schemas into the registry, with their ids."),
-            .flag("--queues", "Also copy the configs of groups, and the start offsets of share groups."),
+            .flag("--schemas", "Import the source's schemas into the registry, with their ids."),
+            .flag("--no-schemas", "Do not import schemas."),
+            .flag("--queues", "Copy the configs of groups, and the start offsets of share groups."),
+            .flag("--no-queues", "Do not copy the configs of groups and the offsets of share groups."),
             self.patterns(
                 "--reserved-topics", "The chosen topics to copy although their names begin with __; '' for none."),
             OptionDeclaration("--throttle", value: "BYTES_PER_SECOND", "What each broker may fetch from the source."),
@@ -81,6 +83,7 @@ enum MirrorCommand {
 
     private static let createDeclaration = Self.declaration(
         "create", "Begin to copy another cluster.",
+        discussion: "By default, it also copies schemas and queues if both clusters can have them.",
         options: Self.settings(isNew: true) + [
             OptionDeclaration(
                 "--storage", value: "KIND", completion: .choices(["local", "tiered", "cloud"]),
@@ -90,7 +93,7 @@ enum MirrorCommand {
                 "--start", value: "WHERE",
                 "beginning, end, or a time such as \(TimeInput.example) in UTC; default: beginning."),
             .flag("--dry-run", "Only list what would be copied, what would not and why, and the missing rights."),
-        ])
+        ], exclusive: [["--schemas", "--no-schemas"], ["--queues", "--no-queues"]])
 
     private static let statusDeclaration = Self.declaration(
         "status", "Show the progress of each topic, and what is not copied.",
@@ -102,8 +105,6 @@ enum MirrorCommand {
         options: Self.settings(isNew: false) + [
             .flag("--no-throttle", "Remove the throttle."),
             .flag("--no-acls", "Stop copying ACLs. The copied ones stay."),
-            .flag("--no-schemas", "Stop importing schemas."),
-            .flag("--no-queues", "Stop copying the configs of groups and the offsets of share groups."),
         ],
         exclusive: [
             ["--throttle", "--no-throttle"], ["--acls", "--no-acls"], ["--schemas", "--no-schemas"],

@@ -178,7 +178,9 @@ struct LinkRound {
             switch outcome.result {
             case .success(let settings):
                 let values = Dictionary(settings.compactMap { one in one.value.map { (one.name, $0) } }) { $1 }
-                copies[name] = ConfigCopy(of: name, values: values, own: Set(settings.filter(\.isOwn).map(\.name)))
+                copies[name] = ConfigCopy(
+                    of: name, values: values, own: Set(settings.filter(\.isOwn).map(\.name)),
+                    withSafeguards: self.link.copiesSafeguards)
                 self.memory.omittedConfigs[name] = copies[name]?.omissions
             case .failure(let error):
                 let isDenied = error.code == .refused(.topicAuthorizationFailed)

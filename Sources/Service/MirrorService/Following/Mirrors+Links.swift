@@ -1,8 +1,11 @@
 package import ApusCore
 package import ClusterMetadata
+import CommandLineArguments
 import KafkaAdmin
 import KafkaClient
 package import Mirroring
+import RegistryClient
+import SchemaCatalog
 import SchemaRegistry
 
 /// What a new link would copy.
@@ -16,14 +19,24 @@ package struct MirrorPreview: Sendable {
 extension Mirrors {
     /// Asks the source what a link would copy, and which rights are missing. The link gets the source's cluster id.
     ///
-    /// - Parameter clusterID: that of this cluster.
-    package func preview(_ given: MirrorLink, clusterID: String) async throws -> MirrorPreview {
+    /// - Parameters:
+    ///   - schemas: whether the link copies them; nil if it should where both clusters can have them.
+    ///   - queues: likewise.
+    ///   - clusterID: that of this cluster.
+    package func preview(_ given: MirrorLink, schemas: Bool?, queues: Bool?, clusterID: String) async throws
+        -> MirrorPreview
+    {
         try await self.withClients(of: given) { clients in
             var link = given
             link.sourceClusterID = try await clients.describeSource([], of: link).clusterID
             guard link.sourceClusterID != clusterID else {
                 throw MirrorProblem("\(link.file) leads to this cluster itself", isRefusal: true)
             }
+            if schemas == nil, self.hasRegistry { link.copiesSchemas = try await clients.sourceHasSchemas(link) }
+            if queues == nil, MirrorFeature.turnRefusal(in: self.image) == nil {
+                link.copiesQueues = try await clients.sourceHasQueues()
+            }
+            link.copiesSafeguards = self.image.isUpgraded
             var round = LinkRound(.dryRun, of: link, self, clients)
             await round.run()
             if let problem = round.report.problem { throw problem }
@@ -91,5 +104,29 @@ extension Mirrors {
         let failed = self.image.mirrorTopics(of: link.name).filter { $0.mirror.state == .failed }
         _ = try await self.move(failed.map { MovedTopic($0.topic.id, .retry) }, of: link)
         await self.wait { failed.allSatisfy { self.image.mirrorTopic(named: $0.topic.name) != $0.mirror } }
+    }
+}
+
+extension LinkClients {
+    /// Whether the source has the registry of Apus, or shows the topic of another registry.
+    fileprivate func sourceHasSchemas(_ link: MirrorLink) async throws -> Bool {
+        do {
+            _ = try await RegistryCall(admin: self.source).isEmpty()
+            return true
+        } catch  where error is CommandFailure || (error as? RegistryCall.Refusal)?.status == 404 {
+            return try await self.describeSource(nil, of: link).topics[ForeignLog.topic] != nil
+        } catch {
+            throw MirrorProblem("the source's schema registry does not answer (\(error)); try again")
+        }
+    }
+
+    fileprivate func sourceHasQueues() async throws(MirrorProblem) -> Bool {
+        do throws(ClientError) {
+            return try await self.source.describeFeatures().features.contains {
+                $0.name == FeatureName.share && $0.level > 0
+            }
+        } catch {
+            throw MirrorProblem(source: error)
+        }
     }
 }

@@ -20,6 +20,8 @@ package struct Mirrors: Sendable {
     let clients: ServiceClients
     /// Nil without `apus.mirror.credentials.dir`.
     let files: SourceFiles?
+    /// `apus.schema.registry.enable`
+    let hasRegistry: Bool
     /// Our schema registry, as far as this broker can learn it now. Empty if it is off.
     let registry: @Sendable () async -> Registry
 

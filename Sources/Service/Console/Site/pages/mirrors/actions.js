@@ -66,27 +66,27 @@ const settingFields = (mirror) => [
     value: String(mirror?.throttle ?? ""),
   },
   { name: "acls", label: "Copy ACLs", type: "checkbox", value: mirror?.acls ? "true" : "" },
-  { name: "schemas", label: "Copy schemas", type: "checkbox", value: mirror?.schemas ? "true" : "" },
-  { name: "queues", label: "Copy queues", type: "checkbox", value: mirror?.queues ? "true" : "" },
+  { name: "schemas", label: "Copy schemas", type: "checkbox", value: mirror?.schemas === false ? "" : "true" },
+  { name: "queues", label: "Copy queues", type: "checkbox", value: mirror?.queues === false ? "" : "true" },
 ];
 
-/** @param {Values} values */
-const settings = ({ source, topics, exclude, groups, reserved, throttle, acls, schemas, queues }) => ({
+/** @param {Values} values @param {true | null} on Null is the broker's default. */
+const settings = ({ source, topics, exclude, groups, reserved, throttle, acls, schemas, queues }, on = true) => ({
   source,
   topics: patterns(topics) ?? [".*"],
   exclude: patterns(exclude) ?? [],
   groups: patterns(groups) ?? [],
   throttle: integer(throttle),
   acls: !!acls,
-  schemas: !!schemas,
-  queues: !!queues,
+  schemas: schemas ? on : false,
+  queues: queues ? on : false,
   reserved_topics: patterns(reserved) ?? [],
 });
 
 export function createMirror() {
   /** @param {Values} values @param {true} [dry_run] @returns {Call} */
   const call = (values, dry_run) =>
-    post("mirrors", { name: values.name, ...settings(values), start: values.start, dry_run });
+    post("mirrors", { name: values.name, ...settings(values, null), start: values.start, dry_run });
   change({
     title: "Create mirror",
     fields: [
