@@ -279,8 +279,8 @@ def test_an_older_copy_of_the_disk_repeats_no_id(apus, tmp_path):
         shutil.copytree(tmp_path / "copy", node.folder / "data")
         with serving(node):
             registry = node.registry.await_leader()
-            ids += [registry.register(subject, avro("Event", **{field: "int"})) for subject in ("events", ":.eu:events")]
-    assert ids[0] == 1 and ids == sorted(set(ids))
+            ids += [registry.register(f":.c{number}:events", avro("Event", **{field: "int"})) for number in range(20)]
+    assert ids[0] == 1 and len(set(ids)) == 41
 
 
 @pytest.mark.long
@@ -312,5 +312,5 @@ def test_a_restored_registry_has_its_schemas_and_repeats_no_id(apus, tmp_path, r
             assert content(node) == before
             assert registry.code("GET", f"/schemas/ids/{lost[0]}") == 40403
             new = [registry.register(subject, avro(f"New{attempt}")) for subject in ("new", ":.eu:new", ":.us:new")]
-            assert min(new) > max(lost), (attempt, new, lost)
+            assert min(new) > 1_000_000 and not set(new) & set(lost), (attempt, new, lost)
             lost = new

@@ -113,8 +113,11 @@ package struct RegistryCoordinator: CoordinatorMachine {
     }
 
     /// The records that must come before a new id.
-    private func leap(_ context: MachineContext) -> [RegistryRecord] {
-        let (registry, clock) = (self.registry, IDClock(at: context.time, for: self.registry))
+    ///
+    /// - Parameter needsID: whether that id is reserved now.
+    private func leap(_ context: MachineContext, needsID: Bool = false) -> [RegistryRecord] {
+        let registry = self.registry
+        let clock = IDClock(at: context.time, for: registry)
         let lostID = Int64(self.missedMark?.highestID ?? 0)
         let highest = max(Int64(registry.nextID), lostID)
         let epoch = max(context.leaderEpoch, self.lossEpoch)
@@ -129,10 +132,14 @@ package struct RegistryCoordinator: CoordinatorMachine {
         guard self.isInLane(registry) else {
             return self.leap(to: highest + IDClock.million, from: registry, context)
         }
-        guard registry.floor != nil else { return [.floor(1, epoch: epoch)] }
-        // An import, or a clock that was set back, can leave the next id beyond the line.
-        guard self.mayBeCopy || highest > clock.line else { return [] }
-        return self.leap(to: highest, from: registry, context)
+        guard let floor = registry.floor else { return [.floor(1, epoch: epoch)] }
+        let ahead = highest - clock.line
+        if ahead < 0 { return self.mayBeCopy ? self.leap(to: highest, from: registry, context) : [] }
+        // An import, or a clock that was set back, can leave the next id far beyond the line.
+        if ahead > IDClock.aheadMax { return self.leap(to: highest, from: registry, context) }
+        let hasScattered = Int64(floor.id) > clock.line
+        guard self.mayBeCopy || (needsID && !hasScattered) else { return [] }
+        return [.floor(Int32(clamping: highest + clock.scatter), epoch: floor.epoch, lead: floor.lead)]
     }
 
     private func leap(to id: Int64, from registry: Registry, _ context: MachineContext) -> [RegistryRecord] {
@@ -170,20 +177,14 @@ package struct RegistryCoordinator: CoordinatorMachine {
         return self.leap(to: id, from: before, context)
     }
 
-    /// The first step of a registration. The response is its `reservedID`, or `tooEarly` for up to a second.
+    /// The first step of a registration. The response is its `reservedID`.
     package mutating func reserveID(for registration: Registration, _ context: MachineContext) -> Outcome<Int32?> {
         var registration = registration
         let known = self.reservations[registration.fingerprint]
         registration.reservedID = known.flatMap { context.now < $0.sharedUntil ? $0.id : nil }
-        let result = self.run(context, mayImport: registration.id != nil) { registry throws(RegistryError) in
-            let change = try registry.reserveID(for: registration)
-            guard let id = change.value, Int64(id) >= IDClock(at: context.time, for: registry).line else {
-                return change
-            }
-            throw RegistryError(
-                .tooEarly,
-                "After a leap of its ids, the registry gains one new id a second. Try again. If that does not help, "
-                    + "set the clock of the leader of \(InternalTopic.schemas).")
+        let isImport = registration.id != nil
+        let result = self.run(context, mayImport: isImport, needsID: !isImport) { registry throws(RegistryError) in
+            try registry.reserveID(for: registration)
         }
         if case .success(let id?) = result.response, id != registration.reservedID {
             if self.reservations.count >= Self.reservationsMax { self.reservations = [:] }
@@ -204,13 +205,15 @@ package struct RegistryCoordinator: CoordinatorMachine {
 
     /// Decides a change. Its records are one batch.
     ///
-    /// - Parameter mayImport: ids in its records come from another registry. They end all reservations, and can cause a leap.
+    /// - Parameters:
+    ///   - mayImport: ids in its records come from another registry. They end all reservations, and can cause a leap.
+    ///   - needsID: it may reserve a new id.
     package mutating func run<Value>(
-        _ context: MachineContext, mayImport: Bool = true,
+        _ context: MachineContext, mayImport: Bool = true, needsID: Bool = false,
         _ decide: (Registry) throws(RegistryError) -> Registry.Change<Value>
     ) -> Outcome<Value> {
         // The records of the activation may have been refused.
-        let leap = self.leap(context)
+        let leap = self.leap(context, needsID: needsID)
         do {
             let registry = self.registry.applying(leap)
             precondition(registry.floorID >= self.registry.floorID, "a leap must not lower the floor of ids")
@@ -226,8 +229,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
                 records: leap + change.records + (mayImport ? self.leap(after: change.records, registry, context) : []),
                 response: .success(change.value))
         } catch {
-            // A leap that is never written would stay on the rising line.
-            return CommandResult(records: error.code == .tooEarly ? leap : [], response: .failure(error))
+            return .answer(.failure(error))
         }
     }
 

@@ -22,7 +22,6 @@ package struct RegistryError: Error, Equatable, Sendable {
         case referenced = 42206
         case invalidSubject = 42208
         case tooLarge = 42209
-        case tooEarly = 42901
         case store = 50001
         case timeout = 50002
         case forwarding = 50003

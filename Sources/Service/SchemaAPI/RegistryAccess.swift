@@ -119,15 +119,10 @@ package struct RegistryAccess: Sendable {
             let result = await withCheckedContinuation { continuation in attempt { continuation.resume(returning: $0) }
             }
             guard case .failure(let error) = result,
-                [.noLeader, .tooEarly].contains(error.code) || !isChange && [.timeout, .store].contains(error.code)
+                error.code == .noLeader || !isChange && [.timeout, .store].contains(error.code)
             else { return try result.get() }
             let hasMoved = isChange && self.service.leader != call.node.id
-            let isLate = call.admin.cluster.now >= deadline
-            if error.code == .tooEarly {
-                if isLate { throw error }
-            } else if isLate || call.isRelayed || hasMoved {
-                throw self.absence
-            }
+            guard call.admin.cluster.now < deadline, !call.isRelayed, !hasMoved else { throw self.absence }
             try await call.admin.cluster.sleep(for: Self.pause)
         }
     }

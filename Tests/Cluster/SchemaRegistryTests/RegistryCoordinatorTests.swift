@@ -37,10 +37,14 @@ struct RegistryCoordinatorTests {
         var context: MachineContext
 
         /// - Parameter isStart: whether it is the first leader since the cluster has started.
-        init(_ image: MetadataImage, log: Log = [], epoch: Int32 = 0, minutes: Int64 = 0, isStart: Bool = false) {
+        init(
+            _ image: MetadataImage, log: Log = [], epoch: Int32 = 0, minutes: Int64 = 0, seconds: Int64 = 0,
+            isStart: Bool = false
+        ) {
+            let elapsed: Int64 = minutes * 60_000 + seconds * 1000
             self.machine = RegistryCoordinator(hasMetLeader: !isStart)
             self.context = MachineContext(
-                now: Instant(nanoseconds: 0), time: Timestamp(1_800_000_000_000 + minutes * 60_000), appendOffset: 0,
+                now: Instant(nanoseconds: 0), time: Timestamp(1_800_000_000_000 + elapsed), appendOffset: 0,
                 leaderEpoch: LeaderEpoch(epoch))
             for (record, epoch) in log { self.append([record], epoch: epoch) }
             self.machine.metadataChanged(image)
@@ -64,14 +68,12 @@ struct RegistryCoordinatorTests {
                 RegistryHarness.schema(number), under: Subject("s\(number)"), checkedAgainst: self.machine.registry)
         }
 
-        /// Waits for a second if it must.
+        /// Lets a second pass if the id would not be below the line.
         mutating func reserve(_ number: UInt64) throws -> Registration {
-            do {
-                return try self.reserveNow(number)
-            } catch let error as RegistryError where error.code == .tooEarly {
-                self.context.time += 1000
-                return try self.reserveNow(number)
-            }
+            var trial = self.machine
+            let outcome = trial.reserveID(for: self.registration(number), self.context)
+            if outcome.records.count > 1 { self.context.time += 1000 }
+            return try self.reserveNow(number)
         }
 
         mutating func reserveNow(_ number: UInt64) throws -> Registration {
@@ -223,7 +225,7 @@ struct RegistryCoordinatorTests {
     }
 
     @Test(
-        "A copy of all disks never hands out an id again, however fast its successor has registered",
+        "A copy of all disks never hands out an id again that was below the line",
         arguments: [0, 500_000_000] as [Int32])
     func olderCopy(imported: Int32) throws {
         var first = Leader(try self.image(), isStart: true)
@@ -236,7 +238,6 @@ struct RegistryCoordinatorTests {
         var ids: [Int32] = []
         for round in 0..<3 as Range<Int64> {
             var leader = Leader(try self.image(), log: copy, epoch: 1, minutes: round, isStart: true)
-            #expect(throws: refusal(.tooEarly)) { try leader.reserveNow(2) }
             // The next copy is put back in the second in which this one hands out its last id.
             for number in 2..<62 as Range<UInt64> {
                 ids.append(try #require(try leader.register(leader.reserve(number))))
@@ -244,6 +245,29 @@ struct RegistryCoordinatorTests {
             #expect(leader.context.time == Timestamp(1_800_000_000_000 + (round + 1) * 60_000))
         }
         #expect(ids == Array(ids[0]..<ids[0] + 180) && ids[0] > imported)
+    }
+
+    @Test(
+        "500 schemas get their ids right after a start, and other ids than in a copy that has started two seconds earlier",
+        arguments: [false, true])
+    func burst(isCopyAhead: Bool) throws {
+        func register(after log: Log, from first: UInt64, seconds: Int64) throws -> (ids: [Int32], log: Log) {
+            var leader = Leader(try self.image(), log: log, epoch: 1, seconds: seconds, isStart: true)
+            var ids: [Int32] = []
+            for number in first..<first + 500 {
+                let registration = try leader.reserveNow(number)
+                let id = try leader.register(registration)
+                ids.append(id ?? 0)
+            }
+            return (ids, leader.log)
+        }
+        var copy: Log = []
+        _ = try self.newID(after: &copy, epoch: 0, self.image())
+        if isCopyAhead { copy = try register(after: copy, from: 1000, seconds: 0).log }
+        let lost = try register(after: copy, from: 2000, seconds: 2).ids
+        let new = try register(after: copy, from: 3000, seconds: 4).ids
+        #expect(lost == Array(lost[0]..<lost[0] + 500))
+        #expect(lost[0] > Self.line && new[0] > lost[499])
     }
 
     @Test("A start each week, with ten schemas and a yearly loss, leaves ids that a mirror can import for 30 years")
@@ -264,14 +288,14 @@ struct RegistryCoordinatorTests {
         #expect(last <= Registry.givenIDMax)
     }
 
-    @Test("A clock that is far off stops new ids, and uses up none", arguments: [-57, 60] as [Int64])
+    @Test("A clock that is far off neither stops new ids nor uses them up", arguments: [-57, 60] as [Int64])
     func wrongClock(years: Int64) throws {
         var log: Log = []
         _ = try self.newID(after: &log, epoch: 0, self.image())
         var leader = Leader(try self.image(), log: log, epoch: 1, minutes: years * 525_600, isStart: true)
-        #expect(throws: refusal(.tooEarly)) { try leader.reserve(7) }
-        leader.context.time = Timestamp(1_800_000_000_000)
-        #expect(try leader.register(leader.reserve(7)) == Self.line)
+        let id = try #require(try leader.register(leader.reserveNow(7)))
+        #expect(id > 2 && id < 200_000)
+        #expect(try leader.register(leader.reserveNow(8)) == id + 1)
     }
 
     @Test("The mark is due until the metadata has it, and then only a log that ends before it leaps")
