@@ -91,12 +91,20 @@ struct FollowingTests {
         #expect(copy.omissions.map(\.name) == ["orders: min.insync.replicas=1"])
     }
 
-    @Test("validation and deletion protection are copied where the source sets them, but not by an earlier mirror")
+    @Test("a new mirror copies deletion protection where the source sets it, and validation only with the schemas")
     func safeguards() {
         let own = ["apus.deletion.protection", "confluent.value.schema.validation"]
         let values = [own[0]: "true", own[1]: "true", "confluent.key.schema.validation": "false"]
-        let copies = [true, false].map { ConfigCopy(of: "orders", values: values, own: Set(own), withSafeguards: $0) }
-        #expect(copies.map { $0.configs.map(\.name) } == [own, []])
+        func copied(isNew: Bool, withSchemas: Bool) -> [String] {
+            var link = MirrorLink(name: "old", id: 7, file: "old.properties")
+            link.copiesSafeguards = isNew
+            link.copiesSchemas = withSchemas
+            let safeguards = FollowedConfigs.safeguards(of: link)
+            return ConfigCopy(of: "orders", values: values, own: Set(own), safeguards: safeguards).configs.map(\.name)
+        }
+        #expect(copied(isNew: true, withSchemas: true) == own)
+        #expect(copied(isNew: true, withSchemas: false) == [own[0]])
+        #expect(copied(isNew: false, withSchemas: true).isEmpty)
     }
 
     @Test("inherited values are left out, unless they differ or guard tombstones", arguments: ["delete", "compact"])

@@ -88,7 +88,7 @@ struct MirrorRouteTests {
         }
     }
 
-    @Test("a new mirror copies queues, validation and deletion protection, and no schemas without a registry")
+    @Test("a new mirror copies queues and deletion protection, and neither schemas nor validation without a registry")
     func defaults() throws {
         try self.run(canTurn: true) { api in
             let keys = ["apus.deletion.protection", "confluent.value.schema.validation"]
@@ -98,8 +98,8 @@ struct MirrorRouteTests {
             }
             try api.play(
                 "until GET mirrors/old -> 200 equal_groups=2; queues=true; schemas=false\nPOST mirrors/old/sync -> 200")
-            for key in keys {
-                #expect(try api.withKafka { try await Admin($0).setting(key, of: ["orders"]) } == ["orders": "true"])
+            for (key, value) in zip(keys, ["true", "false"]) {
+                #expect(try api.withKafka { try await Admin($0).setting(key, of: ["orders"]) } == ["orders": value])
             }
         }
     }

@@ -36,7 +36,7 @@ package struct MirrorLink: Hashable, Sendable {
     package var reservedTopics: [String] = []
     /// Whether it copies the configs of groups, and the start offsets of share groups.
     package var copiesQueues = false
-    /// Whether it copies the configs in `FollowedConfigs.safeguards`.
+    /// Whether it copies `FollowedConfigs.safeguards(of:)`.
     package var copiesSafeguards = false
     /// Each replacement raises it, so that a resent one cannot undo a later one that has brought back the old values.
     package var revision: Int64 = 0

@@ -113,7 +113,7 @@ package struct ConfigCopy: Equatable, Sendable {
     private static let limits = ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"]
 
     /// - Parameter own: the names that are set for the topic itself.
-    package init(of topic: String, values: [String: String], own: Set<String>, withSafeguards: Bool = false) {
+    package init(of topic: String, values: [String: String], own: Set<String>, safeguards: Set<String> = []) {
         var values = values
         if let limit = values.removeValue(forKey: Self.difference) {
             for name in Self.limits where values[name] == nil || own.contains(Self.difference) && !own.contains(name) {
@@ -122,7 +122,7 @@ package struct ConfigCopy: Equatable, Sendable {
         }
         for (name, value) in values.sorted(by: { $0.key < $1.key }) {
             let reason: String
-            let isSafeguard = withSafeguards && own.contains(name) && FollowedConfigs.safeguards.contains(name)
+            let isSafeguard = safeguards.contains(name) && own.contains(name)
             if FollowedConfigs.names.contains(name) || isSafeguard {
                 guard let problem = ConfigTable.topic.problem(of: name, value) else {
                     self.configs.append(FollowedTopic.Config(name, value))

@@ -180,7 +180,7 @@ struct LinkRound {
                 let values = Dictionary(settings.compactMap { one in one.value.map { (one.name, $0) } }) { $1 }
                 copies[name] = ConfigCopy(
                     of: name, values: values, own: Set(settings.filter(\.isOwn).map(\.name)),
-                    withSafeguards: self.link.copiesSafeguards)
+                    safeguards: FollowedConfigs.safeguards(of: self.link))
                 self.memory.omittedConfigs[name] = copies[name]?.omissions
             case .failure(let error):
                 let isDenied = error.code == .refused(.topicAuthorizationFailed)
