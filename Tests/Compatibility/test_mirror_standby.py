@@ -81,6 +81,15 @@ def test_a_record_keeps_its_schema_through_a_failover(mirror):
     assert decoded(mirror.target, topic) == [{"paid_cents": 42}, {"refunded_euros": 42}]
 
 
+def test_validation_comes_with_the_schemas(mirror):
+    topic, name = mirror.topic(), "confluent.value.schema.validation"
+    set_config(AdminClient(mirror.source.client), topic, **{name: "true"})
+    mirror.create()
+    mirror.await_ends(topic)
+
+    wait_until(lambda: mirror.target.shell.configs(f"-t {topic}").get(name) == "true", 15, "the standby validates")
+
+
 def test_ids_leap_also_if_the_mirror_copies_no_schemas_and_is_deleted(mirror):
     topic = begin(mirror, "--no-schemas")
     theirs = write(mirror.source, topic, PAID)

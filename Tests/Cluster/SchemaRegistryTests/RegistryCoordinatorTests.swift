@@ -248,7 +248,7 @@ struct RegistryCoordinatorTests {
     }
 
     @Test(
-        "500 schemas get their ids right after a start, and other ids than in a copy that has started two seconds earlier",
+        "500 schemas get ids right after a start, and other ids than in a copy that has started two seconds earlier",
         arguments: [false, true])
     func burst(isCopyAhead: Bool) throws {
         func register(after log: Log, from first: UInt64, seconds: Int64) throws -> (ids: [Int32], log: Log) {
