@@ -40,6 +40,6 @@ package struct PartitionGrowth: Hashable, Sendable {
 
     /// Whether it can be forgotten.
     package func isOutdated(in image: MetadataImage, at now: Timestamp) -> Bool {
-        image.topics[self.topic] == nil || now - self.time > Self.lifetimeMilliseconds
+        image.keptName(of: self.topic) == nil || now - self.time > Self.lifetimeMilliseconds
     }
 }
