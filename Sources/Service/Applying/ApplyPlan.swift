@@ -137,6 +137,8 @@ package struct ApplyPlan: Sendable {
             if self.state.denies(old) {
                 self.surplus.append(
                     "\(right) is not in the files, and has a denial; use 'apus roles remove', or declare it")
+            } else if self.facts[key, default: []].contains(where: { $0.verb == .keeps }) {
+                self.surplus.append("\(right) is not in the files, and is marked to be kept; declare or remove it")
             } else if !self.options.prunes, !self.options.prunesAll {
                 self.surplus.append("\(right) is not in the files; --prune removes it")
             } else {

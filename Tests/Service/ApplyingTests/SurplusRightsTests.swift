@@ -27,6 +27,7 @@ struct SurplusRightsTests {
         for resource in self.read(own + manual + foreign) { state.resources[resource.key] = resource }
         for resource in self.read(own) {
             state.facts += [SetFact("a", .declares, resource.key), SetFact("a", .created, resource.key)]
+            if resource.isKept { state.facts.append(SetFact("a", .keeps, resource.key)) }
         }
         state.facts += self.read(foreign).map { SetFact("b", .declares, $0.key) }
         state.passwordMatches[ResourceKey(.user, "a")] = true
@@ -37,6 +38,14 @@ struct SurplusRightsTests {
 
     private func steps(_ plan: ApplyPlan) -> [String] {
         plan.steps.map { (["\($0.action.rawValue) \($0.key)"] + $0.details).joined(separator: ": ") }
+    }
+
+    @Test("a right whose last file said to keep it is surplus, but is not pruned")
+    func keepMark() {
+        let acl = "{kind: ACL, principal: 'User:a', resource: topic, name: t, operations: [read], keep: true}"
+        let plan = self.plan(own: [Self.user, acl], prunes: true)
+        #expect(plan.steps.isEmpty)
+        #expect(plan.surplus == ["\(Self.right) is not in the files, and is marked to be kept; declare or remove it"])
     }
 
     @Test("a right that has left the files or was granted by hand is surplus until it is pruned")
