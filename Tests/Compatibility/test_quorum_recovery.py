@@ -174,7 +174,7 @@ def test_a_topic_that_only_a_returned_node_has_is_a_finding(site):
     wait_until(lambda: any("later" in one for one in findings()), 20, "a finding names the topic", 0.5)
 
 
-def test_a_late_first_vote_and_a_torn_write_are_no_loss(apus, tmp_path):
+def test_a_late_voter_and_a_torn_write_are_no_loss(apus, tmp_path):
     with contextlib.closing(Site(apus, tmp_path, "static")) as site:
         for node in (0, 1, 2):
             site.prepare(node, *CONFIGS)
@@ -190,9 +190,7 @@ def test_a_late_first_vote_and_a_torn_write_are_no_loss(apus, tmp_path):
             position += 12 + length
         # Of one more batch, only the start has reached the disk.
         segment.write_bytes(batches + struct.pack(">qiib", base + delta + 1, 100, epoch, 2) + bytes(95))
-        site.start(0, 2)
-        wait_until(lambda: site.reason(2, "/health") is None, 20, "the late node votes")
-        site.start(1)
+        site.start(0, 2, 1)
         site.await_ready()
         assert "recovery removes records" in (tmp_path / "0.log").read_text()
 

@@ -14,11 +14,15 @@ extension RaftNode {
         guard self.isMeant(by: request.voter) else {
             return effects.append(.respond(id, .vote(self.header(.invalidVoterKey), isGranted: false)))
         }
-        let isGranted = request.isPreVote ? self.wouldVote(for: request) : self.votes(for: request)
+        let isGranted =
+            self.mayVote(forLogEnd: request.logEnd)
+            && (request.isPreVote ? self.wouldVote(for: request) : self.votes(for: request))
         if isGranted {
             if request.isPreVote {
                 self.standBack(now)
             } else if self.election.voted == nil {
+                // An empty candidate has won its pre-vote, so the cluster is new, and this voter is one of its founders.
+                self.election.isCatchingUp = false
                 self.election.voted = request.candidate
                 effects.persist(self.election)
                 self.becomeUnattached(
@@ -51,6 +55,21 @@ extension RaftNode {
     /// Whether the request is intended for this voter.
     func isMeant(by voter: ReplicaKey?) -> Bool {
         voter?.matches(self.configuration.local) ?? true
+    }
+
+    private func mayVote(forLogEnd logEnd: OffsetAndEpoch) -> Bool {
+        !self.election.isCatchingUp || logEnd.offset == 0
+    }
+
+    /// Lets a voter that began with an empty disk vote, once it has flushed all that the quorum has committed. A high
+    /// watermark proves that only if it covers a record of the leader's own epoch.
+    mutating func noteCaughtUp(_ effects: inout [RaftEffect]) {
+        guard self.election.isCatchingUp, case .follower(let state) = self.role, state.leaderHighWatermark > 0,
+            let highWatermark, highWatermark >= state.leaderHighWatermark, self.flushedOffset >= highWatermark,
+            self.log.epoch(before: highWatermark) == self.epoch
+        else { return }
+        self.election.isCatchingUp = false
+        effects.persist(self.election)
     }
 
     private func wouldVote(for request: RaftRequest.Vote) -> Bool {
@@ -134,7 +153,7 @@ extension RaftNode {
         case .prospective(var state):
             state.tally.record(vote, of: voter)
             self.role = .prospective(state)
-            if state.tally.isWon {
+            if state.tally.isWon, self.mayVote(forLogEnd: self.log.end) {
                 self.becomeCandidate(now, &effects)
             } else if state.tally.isLost {
                 self.losePreVote(now, &effects)

@@ -10,6 +10,7 @@ extension RaftNode {
                 self.handleFailure(of: request, .noAnswer, now, &effects)
             }
         }
+        self.noteCaughtUp(&effects)
         self.actOnDeadlines(now, &effects)
         self.advanceVoterChange(now, &effects)
         self.sendWhatIsDue(now, &effects)

@@ -11,7 +11,7 @@ extension RaftNode {
         let deadline = electionDeadline ?? min(self.pendingElection, now + self.randomElectionTimeout())
         let parked = self.leaveRole(now, &effects)
         if epoch > self.epoch {
-            self.election = ElectionState(epoch: epoch)
+            self.election = ElectionState(epoch: epoch, isCatchingUp: self.election.isCatchingUp)
             effects.persist(self.election)
         }
         self.role = .unattached(self.unattachedState(electionDeadline: deadline, now: now))
@@ -47,7 +47,8 @@ extension RaftNode {
     mutating func becomeCandidate(_ now: Instant, _ effects: inout [RaftEffect]) {
         let hadLeader = self.announcedLeaderID != nil
         _ = self.leaveRole(now, &effects)
-        self.election = ElectionState(epoch: self.epoch + 1, voted: self.configuration.local)
+        self.election = ElectionState(
+            epoch: self.epoch + 1, voted: self.configuration.local, isCatchingUp: self.election.isCatchingUp)
         effects.persist(self.election)
         if hadLeader { effects.append(.leaderLost(self.epoch)) }
         let tally = VoteTally(voters: self.voters, local: self.localID, silent: self.silentVoter(now), now: now)
@@ -61,6 +62,7 @@ extension RaftNode {
         precondition(self.election.voted == self.configuration.local && self.election.leaderID == nil)
         self.electionsLost = 0
         self.election.leaderID = self.localID
+        self.election.isCatchingUp = false
         effects.persist(self.election)
         let voters = self.voters
         self.role = .leader(
@@ -80,7 +82,8 @@ extension RaftNode {
         let isKnown = self.announcedLeaderID == leaderID && epoch == self.epoch
         let parked = self.leaveRole(now, &effects)
         let voted = epoch == self.epoch ? self.election.voted : nil
-        let election = ElectionState(epoch: epoch, leaderID: leaderID, voted: voted)
+        let election = ElectionState(
+            epoch: epoch, leaderID: leaderID, voted: voted, isCatchingUp: self.election.isCatchingUp)
         if election != self.election {
             self.election = election
             effects.persist(election)

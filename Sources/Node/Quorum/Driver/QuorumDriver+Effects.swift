@@ -40,7 +40,8 @@ extension QuorumDriver {
             leaderID: election.leaderID ?? .none, leaderEpoch: election.epoch,
             votedID: election.voted?.id ?? .none,
             votedDirectoryID: self.raft.isDynamic ? election.voted?.directoryID ?? .zero : nil,
-            voters: self.raft.isDynamic ? nil : self.raft.voters.voters.map(\.id))
+            voters: self.raft.isDynamic ? nil : self.raft.voters.voters.map(\.id),
+            isCatchingUp: election.isCatchingUp)
         self.withFiles { (files) throws(QuorumError) in
             try files.write(state)
         } then: { driver, _ in

@@ -22,8 +22,14 @@ extension QuorumDriver {
         }
         // A directory that was formatted with voters may have been in a static quorum ever since.
         if stored.wasStatic, voterHistory.entries.isEmpty { voterHistory = VoterHistory() }
+        var election = stored.election
+        // A static voter cannot tell a first start from a replaced disk. With two voters, the other has all committed records.
+        let isEmpty = election == ElectionState.initial && stored.history.endOffset == 0
+        if isEmpty, voterHistory.initial == nil, configuration.voters.voters.count > 2 {
+            election.isCatchingUp = !configuration.isBrokerOnly && configuration.voters.contains(configuration.local)
+        }
         return RaftNode(
-            configuration: configuration, election: stored.election, log: stored.history,
+            configuration: configuration, election: election, log: stored.history,
             snapshotID: log.latestSnapshot.map { OffsetAndEpoch($0) }, voterHistory: voterHistory, seed: seed)
     }
 
@@ -63,6 +69,7 @@ extension ElectionState {
         self.init(
             epoch: state.leaderEpoch, leaderID: state.leaderID < 0 ? nil : state.leaderID,
             voted: state.votedID < 0
-                ? nil : ReplicaKey(id: state.votedID, directoryID: state.votedDirectoryID ?? .zero))
+                ? nil : ReplicaKey(id: state.votedID, directoryID: state.votedDirectoryID ?? .zero),
+            isCatchingUp: state.isCatchingUp)
     }
 }

@@ -14,13 +14,16 @@ package struct QuorumState: Hashable, Sendable {
     package var votedDirectoryID: KafkaUUID?
     /// The voters; nil in version 1, which stores them in the log.
     package var voters: [NodeID]?
+    /// Whether a static voter began with an empty disk and has not caught up. Version 0 stores it as an `appliedOffset`
+    /// of -1, a field that Kafka ignores.
+    package var isCatchingUp = false
 
     package static let fileName = "quorum-state"
     private static let bytesMax = 1024 * 1024
 
     package init(
         leaderID: NodeID, leaderEpoch: LeaderEpoch, votedID: NodeID, votedDirectoryID: KafkaUUID? = nil,
-        voters: [NodeID]?
+        voters: [NodeID]?, isCatchingUp: Bool = false
     ) {
         precondition(
             (voters == nil) == (votedDirectoryID != nil), "exactly one of voters and votedDirectoryID must be set")
@@ -29,14 +32,16 @@ package struct QuorumState: Hashable, Sendable {
         self.votedID = votedID
         self.votedDirectoryID = votedDirectoryID
         self.voters = voters
+        self.isCatchingUp = isCatchingUp
     }
 
     func encode() -> [UInt8] {
         let front = "\"leaderId\":\(self.leaderID),\"leaderEpoch\":\(self.leaderEpoch),\"votedId\":\(self.votedID)"
         if let voters = self.voters {
             let list = voters.map { "{\"voterId\":\($0)}" }.joined(separator: ",")
+            let applied = "\"appliedOffset\":\(self.isCatchingUp ? -1 : 0)"
             return Array(
-                "{\"clusterId\":\"\",\(front),\"appliedOffset\":0,\"currentVoters\":[\(list)],\"data_version\":0}".utf8)
+                "{\"clusterId\":\"\",\(front),\(applied),\"currentVoters\":[\(list)],\"data_version\":0}".utf8)
         }
         let directory = self.votedDirectoryID ?? .zero
         return Array("{\(front),\"votedDirectoryId\":\"\(directory)\",\"data_version\":1}".utf8)
@@ -57,6 +62,7 @@ package struct QuorumState: Hashable, Sendable {
             let ids = voters.compactMap { $0["voterId"]?.int32 }
             guard ids.count == voters.count else { return nil }
             self.voters = ids.map { NodeID($0) }
+            self.isCatchingUp = content["appliedOffset"]?.integer == -1
         } else {
             guard let directory = content["votedDirectoryId"]?.string.flatMap({ KafkaUUID($0) }) else { return nil }
             self.votedDirectoryID = directory

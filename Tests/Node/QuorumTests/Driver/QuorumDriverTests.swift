@@ -94,6 +94,28 @@ struct QuorumDriverTests {
         #expect(world.nodes.map(\.names.count) == [10, 10, 10])
     }
 
+    @Test("a static voter with an empty disk completes no majority until it has caught up, also after a restart")
+    func emptyVoter() throws {
+        let world = QuorumWorld()
+        for node in world.nodes.prefix(2) { try node.start() }
+        #expect(try world.run(for: .seconds(5)) { world.hasConverged })
+        for node in world.nodes.prefix(2) { node.kill() }
+        try world[1].start()
+        for _ in 0..<2 {
+            try world[3].start()
+            try world.run(for: .seconds(5))
+            #expect(world.nodes.allSatisfy { $0.driver?.state.isLeader != true })
+            #expect(try world[3].log?.quorumState()?.isCatchingUp == true)
+            world[3].kill()
+        }
+        for node in world.nodes.suffix(2) { try node.start() }
+        #expect(try world.run(for: .seconds(5)) { world.hasConverged })
+        try world.run(for: .milliseconds(100))
+        let first = try #require(world.leader)
+        first.kill()
+        #expect(try world.run(for: .seconds(5)) { world.hasConverged })
+    }
+
     @Test("a leader whose disk hangs is replaced, and later drops the records that it has accepted meanwhile")
     func hungLeader() throws {
         let world = QuorumWorld()
