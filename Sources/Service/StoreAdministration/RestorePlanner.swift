@@ -1,6 +1,6 @@
 package import ApusCore
 import Authorization
-import ClusterMetadata
+package import ClusterMetadata
 import Groups
 import KafkaPrimitives
 import KafkaStoredMessages
@@ -23,8 +23,12 @@ package struct RestorePlanner {
     /// The topics of the new cluster by name.
     private var topics: [String: (id: TopicID, configs: [String: String], partitionCount: Int)] = [:]
 
-    /// - Parameter brokers: those of the new cluster; at least one.
-    package init(metadata backup: Backup, manifests: [Manifest], brokers: [NodeID]) throws(DamagedObject) {
+    /// - Parameters:
+    ///   - brokers: those of the new cluster; at least one.
+    ///   - retention: the default in the files of the new cluster.
+    package init(
+        metadata backup: Backup, manifests: [Manifest], brokers: [NodeID], retention: TopicRetention? = nil
+    ) throws(DamagedObject) {
         self.backup = backup
         self.old = try Self.image(of: backup)
         self.brokers = brokers.sorted()
@@ -46,6 +50,21 @@ package struct RestorePlanner {
             else { throw DamagedObject(key: manifest.key, reason: "its topic or partition is invalid") }
             let known = self.topics[manifest.topic].flatMap { $0.id == id ? $0.partitionCount : nil }
             self.topics[manifest.topic] = (id, manifest.configs, max(known ?? 0, index + 1))
+        }
+        if let retention { self.keepRetention(against: retention) }
+    }
+
+    /// Sets the old brokers' retention on each topic of the store whose records the new files would remove earlier.
+    private mutating func keepRetention(against file: TopicRetention) {
+        guard let oldDefault = self.old.defaultRetention else { return }
+        let newDefault = file.overridden(by: self.old.configuration(of: .defaultBroker), prefix: "log.")
+        for (name, topic) in self.topics where CloudConfigKey.needsObjectStore(topic.configs) {
+            let before = oldDefault.overridden(by: topic.configs)
+            let after = newDefault.overridden(by: topic.configs)
+            guard after.extended(to: before) != after.extended(to: after) else { continue }
+            for (key, value) in before.configs where after.configs[key] != value {
+                self.topics[name]?.configs[key] = value
+            }
         }
     }
 

@@ -201,9 +201,14 @@ package struct StoreRestore {
             offsets += found.backup.map { [$0] } ?? []
             skipped += found.damage
         }
+        let defaults = self.configuration.topicDefaults
+        let retention = TopicRetention(
+            milliseconds: defaults.retentionMs, bytes: defaults.retentionBytes,
+            deletes: defaults.cleanupPolicy.contains(.delete), compacts: defaults.cleanupPolicy.contains(.compact))
         return try StoreFailure.catching {
             let planner = try RestorePlanner(
-                metadata: metadata, manifests: inventory.topics.flatMap(\.partitions).map(\.manifest), brokers: brokers)
+                metadata: metadata, manifests: inventory.topics.flatMap(\.partitions).map(\.manifest), brokers: brokers,
+                retention: retention)
             let plan = try planner.plan(
                 metadataOffset: metadataOffset(metadata.metadataOffset), offsets: offsets, time: now,
                 writer: self.configuration.nodeID)

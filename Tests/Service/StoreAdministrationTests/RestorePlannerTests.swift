@@ -71,6 +71,31 @@ struct RestorePlannerTests {
         #expect(image.firstRestoredProducerID == ProducerID(4_294_973_296))
     }
 
+    @Test("a topic of the store keeps the old brokers' retention if the new files would keep less", arguments: [1, 9])
+    func retention(newMilliseconds: Int) throws {
+        var file = TopicRetention(milliseconds: 5, bytes: -1, deletes: true, compacts: false)
+        var feature = RegisterBrokerRecord.BrokerFeature()
+        feature.name = file.featureName
+        var registration = RegisterBrokerRecord()
+        registration.features = [feature]
+        let record = MetadataRecord.registerBroker(registration)
+        var writer = ByteWriter()
+        record.encode(into: &writer, version: record.writtenVersion(at: MetadataVersion(rawValue: 21)))
+        var backup = Self.metadata
+        backup.records.append(Backup.Record(value: writer.finish()))
+        file.milliseconds = Int64(newMilliseconds)
+        let manifests = [Self.manifest("orders", 2, at: 110)]
+        let plan = try RestorePlanner(metadata: backup, manifests: manifests, brokers: [1], retention: file)
+            .plan(metadataOffset: Offset(MetadataLeap.offsets), offsets: [], time: 6, writer: 1)
+        var image = MetadataImage()
+        for planned in plan.records where planned.partition == nil {
+            try image.apply(try MetadataRecord(decoding: planned.value), at: 0, epoch: 0)
+        }
+        var expected = Self.tiered
+        if newMilliseconds < 5 { expected["retention.ms"] = "5" }
+        #expect(image.configuration(of: .topic("orders")) == expected)
+    }
+
     @Test("a second restore from the same backup skips the producer ids of the first")
     func producerIDsOfSecondRestore() throws {
         let (image, _) = try Self.plan([], leapCount: 2)
