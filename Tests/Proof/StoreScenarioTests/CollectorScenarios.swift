@@ -7,7 +7,7 @@ import Simulation
 import StoredObjects
 import Testing
 
-/// The deletion of a topic's objects, with restarts. Strays are kept for a week unless a scenario says otherwise.
+/// The deletion of a topic's objects, with restarts. Strays are kept unless a scenario says otherwise.
 struct CollectorScenarios {
     private let cluster = ClusterShape.brokers(1).withObjectStore
     /// A start replays no deletion, because a snapshot follows it.
@@ -64,6 +64,19 @@ struct CollectorScenarios {
             try self.waitForCollection(s)
             try s.wait(for: marks)
             try s.release(marks)
+        }
+    }
+
+    @Test("By default, a topic that the metadata lacks stays in the store however old its mark is")
+    func strayByDefault() throws {
+        try Scenario.run(self.cluster) { s in
+            let stray = TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 1)), partition: 0)
+            let key = ObjectKeys.key(.segment, ObjectID(epoch: 0, number: 0), of: stray)
+            s.store.set(key, to: .empty)
+            s.store.set(TopicMark(stray.topicID, .stray(since: 1)).key, to: .empty)
+            try s.restart(1)
+            try s.pass(.seconds(20))
+            #expect(s.store.object(key) != nil)
         }
     }
 
