@@ -21,7 +21,7 @@ extension RaftNode {
             if request.isPreVote {
                 self.standBack(now)
             } else if self.election.voted == nil {
-                // An empty candidate has won its pre-vote, so the cluster is new, and this voter is one of its founders.
+                // If this voter is catching up, an empty candidate has won a pre-vote, so the cluster is new.
                 self.election.isCatchingUp = false
                 self.election.voted = request.candidate
                 effects.persist(self.election)

@@ -23,7 +23,8 @@ extension QuorumDriver {
         // A directory that was formatted with voters may have been in a static quorum ever since.
         if stored.wasStatic, voterHistory.entries.isEmpty { voterHistory = VoterHistory() }
         var election = stored.election
-        // A static voter cannot tell a first start from a replaced disk. With two voters, the other has all committed records.
+        // A static voter cannot tell a first start from a replaced disk. If there are only two voters, the other one has
+        // all committed records, so this one may vote.
         let isEmpty = election == ElectionState.initial && stored.history.endOffset == 0
         if isEmpty, voterHistory.initial == nil, configuration.voters.voters.count > 2 {
             election.isCatchingUp = !configuration.isBrokerOnly && configuration.voters.contains(configuration.local)
