@@ -146,24 +146,23 @@ def test_a_frozen_table_continues_and_reports_what_was_deleted_meanwhile(small_l
     lake.await_finding(topic, "table-loss")
 
 
-def test_an_unclean_election_keeps_the_lost_rows_and_skips_no_new_one(own_lake):
+@pytest.mark.parametrize("mode", ["append", "upsert"])
+def test_an_unclean_election_undoes_the_lost_records_and_skips_no_new_one(own_lake, mode):
     lake, cluster, topic = own_lake, own_lake.cluster, "orders"
     lake.shell.run("topics create -t orders --replica-assignment 1:2 -c min.insync.replicas=1 -c unclean.leader.election.enable=true "
-                   "-c apus.table=append -c apus.table.lag.ms=200")
-    lake.write(topic, [b"a"])
-    lake.await_offsets(topic, {0: 1})
+                   f"-c apus.table={mode} -c apus.table.lag.ms=200")
+    lake.write(topic, [{"key": b"a", "value": b"a"}, {"key": b"b", "value": b"b"}])
+    lake.await_offsets(topic, {0: 2})
     assert cluster.leave(2) == 0
-    lake.write(topic, [b"b", b"c"])
-    lake.await_offsets(topic, {0: 3})
+    lake.write(topic, [{"key": b"a", "value": b"lost"}, {"key": b"b", "value": None}])
+    lake.await_offsets(topic, {0: 4})
     cluster.kill(1)
     cluster.start(2)
     lake.wait(topic, lambda: lake.shell.partitions(topic, "leader") == [2], "broker 2 leads")
     cluster.start(1)
-    lake.write(topic, [b"d", b"e", b"f"])
-    rows = sorted(lake.rows(topic), key=lambda row: row["_kafka_epoch"])
-    assert (b"".join(column(rows, "_kafka_raw")), column(rows, "_kafka_offset")) == (b"abcdef", [0, 1, 2, 1, 2, 3])
-    assert lake.status(topic)["diverged_records"] == "2"
-    lake.await_finding(topic, "table-loss")
+    lake.write(topic, [{"key": value, "value": value} for value in (b"c", b"d", b"e")])
+    assert b"".join(column(lake.check_bytes(topic, is_keyed=mode == "upsert"), "_kafka_raw")) == b"abcde"
+    assert (lake.status(topic)["skipped_records"], lake.status(topic)["diverged_records"]) == ("0", "0")
 
 
 def test_compaction_of_records_that_a_table_lacks_is_reported_after_a_restart(small_lake):

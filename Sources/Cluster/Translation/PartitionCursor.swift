@@ -29,6 +29,12 @@ package struct PartitionCursor: Sendable {
         package var plans: [String] = []
         /// A cloud partition has one log, in the store, and so no rivals.
         package var isCloud = false
+        /// Whether all brokers know a `TableCut`. Until then, the rows of lost records stay.
+        package var allowsCuts = false
+        /// Whether records replace and delete the rows of their keys.
+        package var isKeyed = false
+        /// The first offset of the aborted transactions that span the cut, if there are any.
+        package var abortedStart: Offset?
 
         /// - Parameters:
         ///   - offsets: from the log start offset to the log end offset.
@@ -60,13 +66,17 @@ package struct PartitionCursor: Sendable {
     private var reached: [TablePosition]
     private var skipped: [Range<Offset>] = []
     private var divergedCount: Int64 = 0
+    /// The rows to remove together with `range`. A cursor with a cut reads no records.
+    package private(set) var cut: TableCut?
+    /// Whether the table equals the log again when it has made the cut and caught up.
+    private var isCutExact = false
     /// The offsets whose records compaction has removed before this round.
     private var compactedCount: Int64 = 0
     /// In a mirror or a backfill, how far the log was compacted before the table, and at least 1. Otherwise 0.
-    private let gapsEnd: Offset
+    private var gapsEnd: Offset
     /// Gaps that begin below this offset are a loss.
     private var lossEnd: Offset
-    private let heldSince: Timestamp?
+    private var heldSince: Timestamp?
     private let log: Log
     /// If the log loses records below, a transaction that the table has read may get another outcome.
     private var markers: TablePosition?
@@ -146,7 +156,8 @@ package struct PartitionCursor: Sendable {
         for range in self.skipped { skippedCount += range.upperBound - range.lowerBound }
         var proposed = TableRange(
             partition: self.partition, leaderEpoch: self.leaderEpoch, start: self.start, end: end,
-            skippedCount: skippedCount, divergedCount: self.divergedCount)
+            skippedCount: skippedCount, divergedCount: self.isCutExact ? 0 : self.divergedCount)
+        proposed.isCut = self.cut != nil
         proposed.doubtedCount = self.doubtedCount ?? 0
         return proposed
     }
@@ -181,6 +192,7 @@ package struct PartitionCursor: Sendable {
     /// - Parameter foundCount: how many of the new offsets have a record or a marker; nil for all.
     package mutating func advance(to offset: Offset, epoch: LeaderEpoch, foundCount: Int64? = nil) {
         precondition(offset > self.offset, "a record is read once")
+        precondition(self.cut == nil, "a cut is committed before the records that follow it")
         if let foundCount, self.offset < self.lossEnd {
             let expectedCount: Int64 = offset - self.offset
             if expectedCount > foundCount { self.compactedCount += expectedCount - foundCount }
@@ -206,30 +218,37 @@ package struct PartitionCursor: Sendable {
         self.advance(to: offset + 1, epoch: epoch)
     }
 
-    /// Counts what the log has lost since `start`, and moves to the first record that the table has never read.
+    /// Counts what the log has lost since `start`, and moves to the first record that needs a row.
     private mutating func resume(from start: TablePosition) {
         let log = self.log
         let logStart: Offset = log.offsets.lowerBound
         let history = Self.furthest(of: [start] + start.earlier)
         let shared = Self.sharedEnd(of: start, history: history, with: log)
         self.divergedCount = Self.lostCount(from: shared, to: start)
-        if let oldest = history.last, shared.epoch < oldest.epoch {
-            // The log has none of the position's epochs, so the two may have diverged at any earlier offset.
-            self.divergedCount = max(self.divergedCount, start.offset.rawValue)
-            if logStart < shared.offset { self.skipped = [logStart..<shared.offset] }
-        }
+        // If the log has none of the position's epochs, the two may have diverged at any earlier offset.
+        let isUncertain: Bool = history.last.map { shared.epoch < $0.epoch } ?? false
+        if isUncertain { self.divergedCount = max(self.divergedCount, start.offset.rawValue) }
         if let markers = start.markers, self.divergedCount == 0 {
             let kept = Self.sharedEnd(of: markers, history: [markers], with: log)
             self.divergedCount = Self.lostCount(from: kept, to: markers)
             if self.divergedCount == 0 { self.markers = markers }
         }
-        let lost: [TablePosition] = history.filter { $0.epoch >= 0 && $0.offset > shared.offset }
+        var next = shared
+        var lost: [TablePosition] = history.filter { $0.epoch >= 0 && $0.offset > shared.offset }
+        // After the loss of a whole log, the table may be the only copy, also of records that retention had deleted.
+        let isCopiedInFull: Bool = log.isMirror && logStart == 0 && !log.offsets.isEmpty
+        if self.divergedCount > 0, log.allowsCuts, shared.offset > 0 || isCopiedInFull {
+            next = self.planCut(from: start, shared: shared, history: history, isUncertain: isUncertain)
+            let cut: TableCut? = self.cut
+            lost.removeAll { cut?.removes($0.offset, in: $0.epoch) == true }
+            if !lost.isEmpty { self.isCutExact = false }
+        }
+        if isUncertain, logStart < next.offset { self.skipped = [logStart..<next.offset] }
         self.abandoned = Array(Self.furthest(of: start.abandoned + lost).prefix(Self.abandonedCountMax))
         // The next round would take this log's records for those of the rival, and skip them.
         let comparable: LeaderEpoch = start.comparableEpochMax(plans: log.plans, leaderEpoch: log.leaderEpoch)
         self.abandoned.removeAll { $0.epoch > comparable }
-        var passed: [TablePosition] = history.filter { $0.offset <= shared.offset }
-        var next = shared
+        var passed: [TablePosition] = history.filter { $0.offset <= next.offset }
         for read in start.abandoned.reversed() {
             guard let end = log.epochEnds[read.epoch], end.epoch == read.epoch else { continue }
             let offset: Offset = min(read.offset, end.offset)
@@ -243,6 +262,32 @@ package struct PartitionCursor: Sendable {
             self.history = passed.filter { $0.epoch < next.epoch }
             self.reached = [next]
         }
+    }
+
+    /// Sets `cut`, and returns the position from which the log is read again.
+    ///
+    /// That is before `shared` if lost records can have affected earlier rows: an upsert has replaced any row of its key,
+    /// and a marker has committed its transaction. No row goes whose record retention or compaction has deleted, except that
+    /// a keyed table needs no compacted record.
+    private mutating func planCut(
+        from start: TablePosition, shared: TablePosition, history: [TablePosition], isUncertain: Bool
+    ) -> TablePosition {
+        let log = self.log
+        let keptEpoch: LeaderEpoch? = start.abandoned.first?.epoch
+        let keptEnd: Offset = keptEpoch.flatMap { log.epochEnds[$0]?.offset } ?? Offset(0)
+        let lowest: Offset = max(log.offsets.lowerBound, keptEnd, log.isKeyed ? Offset(0) : log.compactedEnd)
+        let undecided: Offset = min(log.stableEnd, log.abortedStart ?? log.stableEnd)
+        let wanted: Offset = log.isKeyed || isUncertain ? Offset(0) : undecided
+        let offset: Offset = min(shared.offset, max(wanted, lowest))
+        self.cut = TableCut(partition: self.partition, offset: offset, keptEpoch: keptEpoch)
+        self.isCutExact = offset <= wanted
+        guard offset < shared.offset else { return shared }
+        // As in a backfill, the gaps that the log has now are no loss.
+        self.gapsEnd = max(log.compactedEnd, Offset(1))
+        self.heldSince = log.held(since: log.time)
+        let isInHistory: Bool = history.contains { $0.offset < offset }
+        let epoch: LeaderEpoch? = isInHistory ? history.last(where: { $0.offset >= offset })?.epoch : nil
+        return TablePosition(offset: offset, epoch: epoch ?? LeaderEpoch.unknown)
     }
 
     /// A recovery or a restore can bring the log of a rival that `plans` does not name. Only the epochs before the first leap

@@ -68,6 +68,8 @@ final class TranslationRound: @unchecked Sendable {
                     guard !plan.cursors.isEmpty || plan.hasWaited else {
                         return job.end(plan.cause == nil ? .done : .failed, cause: plan.cause)
                     }
+                    let truncated: [PartitionCursor] = plan.cursors.filter { $0.cut != nil }
+                    guard truncated.isEmpty else { return RowRemoval.start(job, cursors: truncated) }
                     job.run { try TranslationRound(job, plan, state, schemaWait).read() }
                 }
             }
@@ -114,7 +116,13 @@ final class TranslationRound: @unchecked Sendable {
             log.stableEnd = source.stableOffset
             let lastEpoch: LeaderEpoch? = source.epochs.epoch(of: source.highWatermark - 1)
             log.highWatermark = TablePosition(offset: source.highWatermark, epoch: lastEpoch ?? .unknown)
-            let cursor = PartitionCursor(id.partition, from: start, to: endOffset, in: log)
+            log.allowsCuts = job.table.allowsCuts
+            log.isKeyed = job.table.config.isKeyed
+            var cursor = PartitionCursor(id.partition, from: start, to: endOffset, in: log)
+            if let cut = cursor.cut {
+                log.abortedStart = replica.startOfAbortedTransactions(spanning: cut.offset)
+                cursor = PartitionCursor(id.partition, from: start, to: endOffset, in: log)
+            }
             guard !cursor.isAtEnd || cursor.range != nil else { continue }
             plan.cursors.append(cursor)
             plan.replicas[id.partition] = replica

@@ -122,11 +122,12 @@ package struct TableStatus: Sendable {
             }
         }
         if summary.divergedCount > 0, isRecent(summary.lostAt) {
-            values.append("has rows of up to \(Wording.count(summary.divergedCount, "record")) that the topic has lost")
-            causes.append("An unclean election, a restore or a failback has shortened the log.")
+            values.append("cannot undo up to \(Wording.count(summary.divergedCount, "record")) that the topic has lost")
+            causes.append("A partition has lost its whole log, and the table keeps the rows as their only copy.")
             remedies.append("Tell rows with the same offset apart by _kafka_epoch.")
             if self.config.isKeyed {
-                remedies.append("Rows that lost records replaced or deleted return only if you build the table again.")
+                causes.append("Or lost records may have replaced rows whose own records have expired.")
+                remedies.append("Produce the keys again that the table lacks.")
             }
         }
         if isRecent(summary.doubtedAt) {

@@ -95,7 +95,7 @@ struct TableCoordinatorTests {
         try bench.expect(isUnclean ? files : [files[0]], upTo: isUnclean ? 20 : 10)
     }
 
-    @Test("a position goes back only if the log has diverged, and the rows stay")
+    @Test("a position goes back only if the log has diverged")
     func divergence() throws {
         let bench = try TableBench()
         let first = try bench.commit()
@@ -109,6 +109,25 @@ struct TableCoordinatorTests {
         let summary = try #require(bench.summary)
         #expect(summary.divergedCount == 4)
         #expect(summary.lostAt == bench.context.time)
+    }
+
+    @Test("an append table loses rows only in a cut, and retention takes the deletes with their file")
+    func cut() throws {
+        let bench = try TableBench()
+        let rows = try bench.commit()
+        var cut = try bench.proposal(deleting: rows, rows: 2)
+        #expect(try bench.refusal(of: cut) == .invalid("an append removes rows"))
+        cut.ranges[0].end.offset = 8
+        cut.ranges[0].isCut = true
+        let deletes = try bench.commit(cut)
+        try bench.expect([rows, deletes], upTo: 8)
+        #expect(bench.summary?.rowCount == 8)
+        #expect(bench.summary?.lostAt == nil)
+        bench.wait(20)
+        let later = try bench.commit()
+        try bench.set("apus.table.retention.ms", "10000")
+        bench.wait(0)
+        try bench.expect([later], upTo: 18)
     }
 
     /// One int column with a name of one letter, in the encoding of version 1.

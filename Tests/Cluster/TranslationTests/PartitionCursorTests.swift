@@ -65,6 +65,59 @@ import Translation
         #expect(range.skippedCount == 7)
     }
 
+    /// A cursor in a log from 3 to 100 that has epoch 1 up to `shared`, for a table that has read that epoch up to 10.
+    private func truncated(at shared: Offset, _ change: (inout PartitionCursor.Log) -> Void = { _ in })
+        -> PartitionCursor
+    {
+        let ends: [LeaderEpoch: TablePosition] = [1: self.at(shared, 1)]
+        var log = PartitionCursor.Log(leaderEpoch: 9, offsets: min(shared, Offset(3))..<Offset(100), epochEnds: ends)
+        log.allowsCuts = true
+        log.stableEnd = 100
+        change(&log)
+        return PartitionCursor(0, from: self.at(10, 1, self.at(2, 0)), to: 100, in: log)
+    }
+
+    @Test("a truncation removes its rows and leaves nothing to report, and records that return are read again")
+    func cuts() throws {
+        let cursor = self.truncated(at: 7)
+        let range = try #require(cursor.range)
+        #expect(cursor.cut == TableCut(partition: 0, offset: 7, keptEpoch: nil))
+        #expect(range.isCut)
+        #expect(range.divergedCount == 0)
+        #expect(range.end == self.at(7, 1, self.at(2, 0)))
+        #expect(self.open(range.end, [1: self.at(12, 1)]).offset.rawValue == 7)
+        #expect(self.truncated(at: 10).cut == nil)
+    }
+
+    @Test("a cut goes back to the transactions that have lost their commit, and with upserts to the log start")
+    func earlierCuts() {
+        let cursors: [PartitionCursor] = [
+            self.truncated(at: 7) { $0.stableEnd = 6 },
+            self.truncated(at: 7) { $0.abortedStart = Offset(5) },
+            self.truncated(at: 7) { $0.isKeyed = true },
+        ]
+        let offsets: [Int64] = cursors.compactMap { $0.cut?.offset.rawValue }
+        let positions: [Int64] = cursors.map { $0.offset.rawValue }
+        // The rows that lost upserts have replaced below the log start cannot return.
+        let counts: [Int64] = cursors.compactMap { $0.range?.divergedCount }
+        #expect(offsets == [6, 5, 3])
+        #expect(positions == offsets)
+        #expect(counts == [0, 0, 3])
+    }
+
+    @Test("the rows of a log that was lost as a whole stay, also in later cuts") func wholeLoss() throws {
+        let ends: [LeaderEpoch: TablePosition] = [1: self.at(0, 1), 2: self.at(4, 2)]
+        var log = PartitionCursor.Log(leaderEpoch: 9, offsets: Offset(0)..<Offset(100), epochEnds: ends)
+        log.allowsCuts = true
+        log.stableEnd = 100
+        var first = PartitionCursor(0, from: self.at(10, 1), to: 100, in: log)
+        #expect(first.cut == nil)
+        first.advance(to: 6, epoch: 2)
+        let cut = try #require(PartitionCursor(0, from: first.range?.end, to: 100, in: log).cut)
+        let found: [Bool] = [cut.removes(3, in: 2), cut.removes(4, in: 2), cut.removes(4, in: 1)]
+        #expect(found == [false, true, false])
+    }
+
     @Test("a table that has read nothing yet notices that a restore has reused the offsets below it") func restored() {
         let start = self.open(nil, logStart: 30, [:]).range?.end
         #expect(self.open(start, [9: self.at(30, 8)]).range == nil)

@@ -127,6 +127,18 @@ import Translation
         #expect(after.cursors[0].range?.doubtedCount == expected)
     }
 
+    @Test("a cut finds the rows of its partition from its offset on") func cutRows() throws {
+        let (rows, output) = try self.round(by: .epoch)
+        for index in 0..<2 { _ = try rows.take(self.chunk(self.batch("abcd", at: 0)), at: index) }
+        try rows.flush()
+        let file = try #require(output.take().first)
+        let cut = TableCut(partition: 1, offset: 2, keptEpoch: nil)
+        let found: [Int] = try RowRemoval.rows(in: file.bytes, removedBy: [1: cut])
+        #expect(found == [6, 7])
+        #expect(cut.mayConcern(file.file))
+        #expect(!TableCut(partition: 1, offset: 4, keptEpoch: nil).mayConcern(file.file))
+    }
+
     @Test("a full round ends within a batch, after its last row") func full() throws {
         let (rows, output) = try self.round(bytesMax: 1)
         let stop = try rows.take(self.chunk(self.batch(String(repeating: "a", count: 30), at: 0)), at: 0)

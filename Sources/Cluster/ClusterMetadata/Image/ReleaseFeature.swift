@@ -6,6 +6,8 @@ package enum ReleaseFeature {
     package static let range = FeatureRange(min: 0, max: Self.level)
     /// From this level on, share groups keep failed jobs, and groups begin at the start of added partitions.
     package static let unfinishedRecordsLevel: Int16 = 5
+    /// From this level on, a table removes the rows of truncated records, so an append table may have delete files.
+    package static let tableCutsLevel: Int16 = 5
 
     /// Whether a node with these features runs this release or a later one.
     package static func isCurrent(_ features: [String: FeatureRange]) -> Bool {

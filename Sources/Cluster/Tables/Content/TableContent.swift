@@ -23,7 +23,7 @@ struct TableContent: Sendable {
     }
 
     struct File: Sendable {
-        /// Without statistics.
+        /// With the statistics of partitions and offsets only, which a `TableCut` needs.
         var file: TableFile
         var sequenceNumber: Int64
         /// Nil until the file is in a manifest.
@@ -43,7 +43,7 @@ struct TableContent: Sendable {
 
     mutating func insert(_ file: TableFile, sequenceNumber: Int64, manifest: TableKey?) {
         var entry = File(file: file, sequenceNumber: sequenceNumber, manifest: manifest)
-        entry.file.statistics = []
+        entry.file.statistics = file.statistics.filter { $0.fieldID <= KafkaColumn.offset.rawValue }
         entry.file.splitOffsets = []
         let column = KafkaColumn.timestamp.rawValue
         if file.statistics.contains(where: { $0.fieldID == column && $0.nullCount == 0 }) {
@@ -64,10 +64,12 @@ struct TableContent: Sendable {
 
     func state(filesOf partitions: [PartitionIndex]) -> TableState {
         var files: [TableFile] = []
-        if !partitions.isEmpty, self.ledger.isKeyed {
+        if !partitions.isEmpty {
             let wanted = Set(partitions)
+            let isKeyed = self.ledger.isKeyed
             for entry in self.files.values {
-                if let owner = entry.owner, wanted.contains(owner) { files.append(entry.file) }
+                let isOwned: Bool = entry.owner.map { wanted.contains($0) } ?? false
+                if isOwned || !isKeyed { files.append(entry.file) }
             }
         }
         return TableState(

@@ -64,7 +64,10 @@ struct TableDraft {
     /// Removes the files whose rows are all older than `time`.
     mutating func removeFiles(before time: Timestamp) {
         precondition(!self.content.ledger.isKeyed, "a keyed table has no retention")
-        for key in self.content.files.filter({ ($0.value.lastTime ?? time) < time }).keys.sorted() { self.remove(key) }
+        for key in self.content.files.filter({ ($0.value.lastTime ?? time) < time }).keys.sorted() {
+            if let deletes = self.content.deletes[key] { self.remove(deletes) }
+            self.remove(key)
+        }
     }
 
     private mutating func remove(_ key: TableKey) {
@@ -81,7 +84,7 @@ struct TableDraft {
             // A former leader would take the position of its successor for a divergence, and repeat rows.
             guard topic[range.partition]?.leaderEpoch == range.leaderEpoch else { throw TableRefusal.stale }
             guard range.start == self.content.ledger.positions[range.partition] else { throw TableRefusal.stale }
-            let lowest: Offset = range.divergedCount > 0 ? 0 : range.start?.offset ?? 0
+            let lowest: Offset = range.isCut || range.divergedCount > 0 ? 0 : range.start?.offset ?? 0
             try Self.require(range.end.offset >= lowest, "a range ends before its start")
             try Self.require(range.skippedCount >= 0 && range.divergedCount >= 0, "a range has a negative count")
         }
@@ -90,7 +93,9 @@ struct TableDraft {
     private func checkFiles(of proposal: TableProposal) throws(TableRefusal) {
         let keys = proposal.added.map { $0.key } + proposal.removed
         try Self.require(Set(keys).count == keys.count, "a file is named twice")
-        try Self.require(proposal.added.count <= Self.addedCountMax, "there are too many files")
+        // A cut cannot be divided. It adds at most one file for each that the table has.
+        let isCut: Bool = proposal.ranges.contains { $0.isCut }
+        try Self.require(isCut || proposal.added.count <= Self.addedCountMax, "there are too many files")
         var removed: [TableFile] = []
         for key in proposal.removed {
             guard let entry = self.content.files[key], entry.manifest != nil else { throw TableRefusal.stale }
@@ -103,14 +108,15 @@ struct TableDraft {
             return try Self.require(isComplete, "a merge changes the number of rows")
         }
         try Self.require(keys.isEmpty || proposal.ranges.contains { $0.start != $0.end }, "files cover no records")
-        try Self.require(removed.isEmpty || self.content.ledger.isKeyed, "an append removes files")
+        let deletesRows: Bool = !removed.isEmpty || proposal.added.contains { $0.key.kind == .deletes }
+        try Self.require(!deletesRows || isCut || self.content.ledger.isKeyed, "an append removes rows")
     }
 
     private func check(added file: TableFile) throws(TableRefusal) {
         guard self.content.files[file.key] == nil else { throw TableRefusal.stale }
         try Self.require(file.key.generation == self.content.key.generation, "a file is of another generation")
         let isRows = file.key.kind == .rows && file.referencedFile == nil
-        let isDeletes = file.key.kind == .deletes && file.referencedFile?.kind == .rows && self.content.ledger.isKeyed
+        let isDeletes = file.key.kind == .deletes && file.referencedFile?.kind == .rows
         try Self.require(isRows || isDeletes, "a file is of the wrong kind")
         do {
             try self.content.metadata.check(file)

@@ -244,6 +244,7 @@ extension TableRange: ReportPart {
         self.divergedCount = try Int64(from: &reader)
         self.hasMovedKeys = try Bool(from: &reader)
         self.doubtedCount = try reader.tagged("TableRange.0", or: 0 as Int64)
+        self.isCut = try reader.tagged("TableRange.1", or: false as Bool)
     }
     package func encode(into writer: inout PartWriter) {
         (self.partition as PartitionIndex).encode(into: &writer)
@@ -254,6 +255,7 @@ extension TableRange: ReportPart {
         (self.divergedCount as Int64).encode(into: &writer)
         (self.hasMovedKeys as Bool).encode(into: &writer)
         writer.put(self.doubtedCount as Int64, tagged: "TableRange.0")
+        writer.put(self.isCut as Bool, tagged: "TableRange.1")
     }
 }
 

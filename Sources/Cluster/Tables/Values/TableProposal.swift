@@ -26,7 +26,7 @@ package struct TablePosition: Hashable, Sendable {
     package var epoch: LeaderEpoch
     /// The ends of a few earlier epochs in the same log, for a leader that never saw `epoch`. These have no `earlier`.
     package var earlier: [TablePosition] = []
-    /// How far the table had read the epochs that lost records. Another unclean election can bring those back.
+    /// How far the table had read the lost epochs whose rows stay. Another unclean election can bring their records back.
     package var abandoned: [TablePosition] = []
     /// While `epoch` is unknown, the highest that it can be.
     package var epochMax: LeaderEpoch = .unknown
@@ -117,12 +117,14 @@ package struct TableRange: Equatable, Sendable {
     package var end: TablePosition
     /// The offsets that were deleted before the leader read them, or that it could not apply.
     package var skippedCount: Int64
-    /// The offsets that the log has lost after the table had read them, or had relied on their markers.
+    /// The offsets that the log has lost after the table had read them or their markers, unless a cut undoes all their effects.
     package var divergedCount: Int64
     /// Whether a keyed table has found keys that clients would now send to another partition.
     package var hasMovedKeys = false
     /// The offsets before `start` at which the log may have the records of a rival recovery. The leader cannot tell.
     package var doubtedCount: Int64 = 0
+    /// Whether the proposal removes the rows of a `TableCut`.
+    package var isCut = false
 
     package init(
         partition: PartitionIndex, leaderEpoch: LeaderEpoch, start: TablePosition?, end: TablePosition,

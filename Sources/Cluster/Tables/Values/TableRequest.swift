@@ -37,7 +37,7 @@ package struct TableState: Equatable, Sendable {
     package var spec: PartitionSpec
     /// A partition without a position begins at its log start.
     package var positions: [PartitionIndex: TablePosition]
-    /// Of a keyed table: the data and delete files of the requested partitions, by key and without statistics.
+    /// The data and delete files that may concern the requested partitions, by key. Only partitions and offsets have statistics.
     package var files: [TableFile]
 
     package init(

@@ -36,9 +36,10 @@ extension Partition.State {
     /// Retention and compaction leave the records from here on to the topic's table.
     fileprivate var tableOffset: Offset {
         guard self.policy.tableHoldMax != nil else { return Offset(Int64.max) }
-        return max(
-            self.log.logStartOffset, self.sharedEnd(with: self.tableHold.position),
-            self.sharedEnd(with: self.tableHold.overdue))
+        // A table whose position this log lacks may remove earlier rows too, and read their records again.
+        let shared: Offset = self.sharedEnd(with: self.tableHold.position)
+        let released: Offset = shared == self.tableHold.position?.endOffset ? shared : Offset(0)
+        return max(self.log.logStartOffset, released, self.sharedEnd(with: self.tableHold.overdue))
     }
 
     /// The end of the records that retention may delete.

@@ -37,4 +37,11 @@ extension Partition {
                 hold: hold)
         }
     }
+
+    /// The first offset of the aborted transactions that begin before `offset` and do not end before it. Reads no files.
+    package func startOfAbortedTransactions(spanning offset: Offset) -> Offset? {
+        self.withState { (state) -> Offset? in
+            state.log.abortedTransactions(from: offset, to: offset).map { $0.firstOffset }.min()
+        }
+    }
 }

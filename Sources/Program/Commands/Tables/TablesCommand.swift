@@ -105,7 +105,7 @@ enum TablesCommand {
         }
         if table.shown("diverged_records") != "0" {
             notes.append(
-                "the topic has lost the records of up to \(self.counted(table.shown("diverged_records"), "row"))")
+                "lost by the topic, and not undone: up to \(self.counted(table.shown("diverged_records"), "record"))")
         }
         return notes
     }

@@ -65,7 +65,7 @@ struct TableHoldTests {
         #expect(starts == [0, 2, 3])
     }
 
-    @Test("A position among lost records does not release the records that have taken their offsets")
+    @Test("A position among lost records releases nothing, because the table may read the log again")
     func diverged() throws {
         let assignment = PartitionAssignment(leader: 1, leaderEpoch: 2, partitionEpoch: 2, replicas: [1], isr: [1])
         _ = self.partition.apply(assignment, brokers: [], now: self.start)
@@ -74,7 +74,7 @@ struct TableHoldTests {
         var starts: [Offset] = [try self.startAfterRetention()]
         self.commit(4, epoch: 2)
         starts.append(try self.startAfterRetention())
-        #expect(starts == [3, 4])
+        #expect(starts == [0, 4])
     }
 
     @Test("A position in an epoch that the log never had releases nothing")
