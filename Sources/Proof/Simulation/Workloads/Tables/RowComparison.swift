@@ -2,8 +2,7 @@ import ApusCore
 
 /// Compares the rows of one partition with the log that its table has read, which an election may have replaced since.
 ///
-/// A table keeps the effect of records that it read before the log lost them, and must report that. Everything else that
-/// was observed must be equal.
+/// A table that keeps the effect of lost records must report that. Everything else that was observed must be equal.
 struct RowComparison {
     typealias Row = RecordLedger.Row
 
@@ -38,7 +37,8 @@ struct RowComparison {
     var isPartial: Bool { !self.unknown.isEmpty }
 
     /// Describes the first difference that has no excuse. The table reports that its topic has lost `lostCount` offsets.
-    func difference(of rows: [Row], isKeyed: Bool, lostCount: Int64) -> String? {
+    /// A keyed table may lack the rows below `keysStart`.
+    func difference(of rows: [Row], isKeyed: Bool, lostCount: Int64, keysStart: Offset = 0) -> String? {
         let reported: [LogFork] = lostCount > 0 ? self.forks : []
         var found: Set<Row> = []
         var byKey: [UInt64: Row] = [:]
@@ -68,7 +68,7 @@ struct RowComparison {
         for row in self.expected where !found.contains(row) {
             guard isKeyed else { return "lacks \(row)" }
             guard newest[row.record.key] == row, row.record.value != nil, byKey[row.record.key] == nil else { continue }
-            if !self.mayBeDeleted(row, reported: reported) { return "lacks \(row)" }
+            if row.record.offset >= keysStart, !self.mayBeDeleted(row, reported: reported) { return "lacks \(row)" }
         }
         return nil
     }
