@@ -461,7 +461,7 @@ let targets: [Target] =
                 "KafkaAdmin",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "EventLoop", "KafkaClient",
-                    "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Lag", "Networking", "SASL",
+                    "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Lag", "Networking", "SASL", "Shares",
                 ]),
         ])
     + room(

@@ -643,6 +643,36 @@ def test_a_share_group_gets_new_jobs_at_offsets_that_it_had_finished(east, west,
     assert west.shell.configs(f"--group {group}")["share.auto.offset.reset"] == "earliest"
 
 
+@configured(lambda port: [*share_groups.QUICK, "share.coordinator.state.topic.replication.factor=1",
+                          "share.coordinator.state.topic.min.isr=1"])
+def test_a_failover_repeats_no_finished_job_behind_a_kept_one(east, west, there):
+    topic, group = begin(there, "--queues"), f"{there.name}-workers"
+    east.shell.run(f"configs set --group {group} share.delivery.count.limit=2 apus.share.retry.backoff.ms=0")
+    east.shell.run(f"groups reset-offsets -g {group} -t {topic} --share --to-earliest --execute")
+    worker = share_groups.Session(east.port, group, share_groups.topic_id(east, topic), "worker")
+    finished = set()
+
+    def work():
+        for offset in worker.fetch(10, True, 500)[1]:
+            kind = share_groups.ACCEPT if offset else share_groups.RELEASE
+            assert worker.ask("ShareAcknowledge", [(offset, offset, [kind])])[0] == ()
+            finished.add(offset)
+        return len(finished) == 10 and topic in east.shell.run(f"groups dead-letters -g {group}").stdout
+
+    def take():
+        return west.shell.run(f"consume --topic {topic} --share-group {group} --max-messages 1").stdout.splitlines()
+
+    wait_until(work, 30, "the first job is kept, and the others are finished")
+    there.run("sync")
+    east.node.stop(signal.SIGKILL)
+    there.run("failover")
+    west.write(topic, [b"new"])
+
+    assert take() == ["new"]
+    west.shell.run(f"groups redrive -g {group} --all")
+    assert take() == ["shared 0"]
+
+
 def test_writes_at_the_old_source_are_reported_until_the_failback(east, west, there, back):
     quiet, topic = there.topic("quiet"), begin(there)
     there.await_ends(quiet)

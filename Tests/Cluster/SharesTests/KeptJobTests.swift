@@ -41,6 +41,35 @@ import Testing
         #expect(test.successor().fetch() == "")
     }
 
+    @Test("A standby delivers neither a kept job nor the finished ones behind it, and copies none beyond its log")
+    func copied() throws {
+        let source = self.keeping(sizes: [1, 100])
+        #expect(source.fetch() == "1-100x1")
+        source.acknowledge((1...100, .accept))
+        let jobs: [DeliveryRange] = source.stored.jobs(among: Offset(0)..<Offset(200)).compactMap {
+            DeliveryRange(row: $0.row)
+        }
+        let offsets: Range<Offset> = Offset(0)..<Offset(51)
+        var ours = ShareState(stateEpoch: 7, startOffset: 0, finishedCount: 0)
+        let write = try #require(ours.write(copying: jobs, among: offsets))
+        let ranges = [range(0...0, .archiving, 2), range(1...50, .acknowledged, 1)]
+        #expect(write == ShareState(stateEpoch: 7, finishedCount: 50, ranges: ranges))
+        ours.ranges = write.ranges
+        #expect(ours.write(copying: jobs, among: offsets) == nil)
+    }
+
+    @Test("A backup has the kept job and the finished ones behind it")
+    func restored() {
+        let ranges = [range(0...0, .archiving, 2), range(1...50, .acknowledged, 1)]
+        let id = TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 2)), partition: 0)
+        let key = SharePartitionKey(group: ExactText("workers"), partition: id)
+        var found: [DeliveryRange] = []
+        if case .snapshot(_, let snapshot?) = ShareRecord(restoring: key, start: 0, ranges: ranges, at: 0) {
+            found = snapshot.state.ranges
+        }
+        #expect(found == ranges)
+    }
+
     @Test("No job is kept until all brokers can read that")
     func mixedCluster() {
         #expect(self.keeping(isUpgraded: false).stored == ShareState(stateEpoch: 2, startOffset: 1, finishedCount: 0))

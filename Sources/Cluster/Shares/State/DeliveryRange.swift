@@ -58,6 +58,15 @@ extension [DeliveryRange] {
         self.replaceSubrange(from..<to, with: Self.overlay(Array(self[from..<to]), added))
     }
 
+    /// The parts that are among `offsets`.
+    func clamped(to offsets: Range<Offset>) -> [DeliveryRange] {
+        self.compactMap { (range: DeliveryRange) -> DeliveryRange? in
+            let first: Offset = Swift.max(range.firstOffset, offsets.lowerBound)
+            let last: Offset = Swift.min(range.lastOffset, offsets.upperBound - 1)
+            return first <= last ? range.part(first, last) : nil
+        }
+    }
+
     private static func flattened(_ ranges: ArraySlice<DeliveryRange>) -> [DeliveryRange] {
         guard !zip(ranges, ranges.dropFirst()).allSatisfy({ $0.lastOffset < $1.firstOffset }) else {
             return Array(ranges)

@@ -2,7 +2,7 @@ package import ApusCore
 
 /// Records of a share partition that are stored as archiving. They wait for their dead letters, or are kept for an operator.
 package struct FailedJobs: Equatable, Sendable {
-    /// The command that lists kept jobs, sends them back or discards them.
+    /// The command that lists kept jobs, sends them back or discards them. Mirrors copy the state of jobs with it.
     package static let commandPath = "/apus/v1/kept-jobs"
 
     /// In ascending order, and not empty.
@@ -10,12 +10,7 @@ package struct FailedJobs: Equatable, Sendable {
 
     /// Nil if the state has none among `offsets`.
     package init?(_ state: ShareState, among offsets: Range<Offset> = Offset(0)..<Offset(.max)) {
-        self.ranges = state.ranges.filter { $0.state == .archiving }.compactMap { range in
-            var part = range
-            part.firstOffset = max(range.firstOffset, offsets.lowerBound)
-            part.lastOffset = min(range.lastOffset, offsets.upperBound - 1)
-            return part.firstOffset <= part.lastOffset ? part : nil
-        }
+        self.ranges = state.ranges.clamped(to: offsets).filter { $0.state == .archiving }
         if self.ranges.isEmpty { return nil }
     }
 

@@ -159,6 +159,14 @@ private struct GroupCopier: Sendable {
         case omitted(Omission)
     }
 
+    /// The state of a share group's jobs in one partition.
+    private struct Jobs: Sendable {
+        let partition: TopicPartition
+        let offsets: Range<Offset>
+        /// Nil if a cluster has not told or taken it.
+        let rows: [JSONValue]?
+    }
+
     func copy(_ found: SourceGroup, kind: LinkRound.Kind) async -> Outcome {
         let group = found.listed
         func omitted(_ reason: String, isFault: Bool = false) -> Outcome {
@@ -171,8 +179,13 @@ private struct GroupCopier: Sendable {
                 return .unrelated
             }
             guard kind != .dryRun else { return .equal }
+            if group.isShareGroup {
+                // A new start offset clears our ranges, so their replacement is read first.
+                let jobs = try await self.sourceJobs(of: group.id, from: source)
+                side = "this cluster"
+                return try await self.copyQueue(source, jobs: jobs, of: group, kind: kind)
+            }
             side = "this cluster"
-            if group.isShareGroup { return try await self.copyStarts(source, of: group, kind: kind) }
             var ours = try await self.ownPositions(of: group.id)
             var copy = GroupCopy(source: source, ours: ours, ends: self.ends)
             if !copy.rewinds.isEmpty {
@@ -221,10 +234,40 @@ private struct GroupCopier: Sendable {
         }
     }
 
-    /// Raises the start offsets of a share group to the source's. It lowers none, because its workers may have moved here.
-    private func copyStarts(_ source: [TopicPartition: GroupPosition], of group: ListedGroup, kind: LinkRound.Kind)
-        async throws(ClientError) -> Outcome
+    /// The state of the source's jobs in each partition that we have beyond the group's start.
+    private func sourceJobs(of group: String, from starts: [TopicPartition: GroupPosition]) async throws(ClientError)
+        -> [Jobs]
     {
+        var wanted: [Jobs] = []
+        for (name, start) in starts.sorted(by: { $0.key < $1.key }) {
+            guard let end = self.ends[name], start.offset >= 0, start.offset < end else { continue }
+            wanted.append(Jobs(partition: name, offsets: start.offset..<end, rows: nil))
+        }
+        // An earlier release would give up the jobs that the source keeps.
+        guard self.mirrors.image.hasRelease(ReleaseFeature.unfinishedRecordsLevel) else { return wanted }
+        return try await self.exchange(wanted, of: group, with: self.clients.source)
+    }
+
+    /// Sends the rows of the jobs that have some, and reads those of the others.
+    private func exchange(_ all: [Jobs], of group: String, with admin: Admin) async throws(ClientError) -> [Jobs] {
+        let results = await all.concurrentMap { (jobs: Jobs) async -> Result<Jobs, ClientError> in
+            do throws(ClientError) {
+                let rows = try await admin.jobs(of: group, in: jobs.partition, among: jobs.offsets, adding: jobs.rows)
+                return .success(Jobs(partition: jobs.partition, offsets: jobs.offsets, rows: rows))
+            } catch {
+                return .failure(error)
+            }
+        }
+        var answered: [Jobs] = []
+        for result in results { answered.append(try result.get()) }
+        return answered
+    }
+
+    /// Raises the start offsets of a share group to the source's, and adds the state of the later jobs. It lowers no offset,
+    /// because the workers may have moved here.
+    private func copyQueue(
+        _ source: [TopicPartition: GroupPosition], jobs: [Jobs], of group: ListedGroup, kind: LinkRound.Kind
+    ) async throws(ClientError) -> Outcome {
         var ours: [TopicPartition: Offset] = [:]
         if try await self.clients.ours.isShareGroup(group.id) {
             ours = try await self.clients.ours.offsets(of: group.id, isShareGroup: true)
@@ -244,16 +287,24 @@ private struct GroupCopier: Sendable {
                 Omission(
                     .group, group.id, "it has members here, which keep their start offsets", isFault: kind == .whole))
         }
+        let open: [Jobs] = jobs.filter { ends[$0.partition] != nil }
+        let sent: [Jobs] = open.filter { $0.rows?.isEmpty == false }
+        let answers: [Jobs] = try await self.exchange(sent, of: group.id, with: self.clients.ours)
+        if let refused = answers.first(where: { $0.rows == nil }) {
+            let reason = "this cluster refuses the state of its jobs in \(refused.partition)"
+            return .omitted(Omission(.group, group.id, reason, isFault: true))
+        }
         if let name = copy.rewinds.keys.min() {
             let reason =
                 "its start in \(name) is further here than at the source, and stays because the group may have worked "
                 + "here; 'apus groups reset-offsets' sets it back"
             return .omitted(Omission(.group, group.id, reason))
         }
-        let hasJobs = source.contains { name, position in position.offset < (ends[name] ?? position.offset) }
-        guard hasJobs, self.isLast || kind == .parting else { return .equal }
-        return .omitted(
-            Omission(.group, group.id, "jobs that it has finished beyond its start offsets are delivered again"))
+        guard open.contains(where: { $0.rows == nil }), self.isLast || kind == .parting else { return .equal }
+        let reason =
+            "jobs that it has finished beyond its start offsets are delivered again, because a site runs Kafka or "
+            + "an earlier release"
+        return .omitted(Omission(.group, group.id, reason))
     }
 
     /// Names an offset of a group for which the source shows none.
