@@ -8,6 +8,7 @@ import KafkaPrimitives
 import KafkaProtocol
 import Mirroring
 import Serving
+import Shares
 
 /// A standby cluster that mirrors all topics, and its operator, who uses the routes of `apus mirror`.
 ///
@@ -38,6 +39,9 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     private var failed: Set<TopicID> = []
     /// Whether a loss has kept a promotion's check from the offsets of a group.
     private var hasSkippedGroup = false
+
+    /// The offsets that each share group has finished.
+    private typealias FinishedJobs = [String: [TopicPartition: Set<Int64>]]
 
     private static let path = "/mirrors/old"
 
@@ -317,6 +321,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         let followsAdvice = self.refusal.contains(where: self.check.explainsByMissedDeletion)
         let body = #"{"verify":"\#(followsAdvice ? "last" : "all")","wait_seconds":\#(seconds)}"#
         let offsets = await self.groupOffsets(self.source)
+        let jobs = await self.finishedJobs(self.source)
         var answer: JSONValue
         repeat {
             answer = try await self.call("POST", Self.path + "/promote", body)
@@ -325,6 +330,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         guard answer["step"] == .string("promoted") else { return }
         let copied = await self.groupOffsets(self.target)
         let later = await self.groupOffsets(self.source)
+        if let jobs, self.link?.copiesQueues == true { await self.checkJobs(finishedAtSource: jobs) }
         for (topic, mirror) in self.topics where mirror.promotedEnds != nil {
             for index in topic.partitionIndexes {
                 let name = TopicPartition(topic: topic.name, partition: index)
@@ -352,6 +358,47 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
                     )
                 }
             }
+        }
+    }
+
+    /// No job that the source had finished when the promotion began may be delivered again.
+    private func checkJobs(finishedAtSource before: FinishedJobs) async {
+        guard let ours = await self.finishedJobs(self.target), let after = await self.finishedJobs(self.source) else {
+            return
+        }
+        for (group, partitions) in before.sorted(by: { $0.key < $1.key }) {
+            for (name, finished) in partitions.sorted(by: { $0.key < $1.key }) {
+                let topics: [String] = [name.topic, InternalTopic.shares, InternalTopic.offsets]
+                let memories: [ClusterMemory] = [self.context.watch.memory, self.standby.watch.memory]
+                guard let mirror = self.image.mirrorTopic(named: name.topic), mirror.promotedEnds != nil,
+                    !topics.contains(where: { topic in memories.contains { $0.hasLostRecords(of: topic) } })
+                else { continue }
+                // The group may have been reset at the source meanwhile.
+                let kept: Set<Int64> = finished.intersection(after[group]?[name] ?? [])
+                guard let offset = kept.subtracting(ours[group]?[name] ?? []).min() else { continue }
+                self.report("group \(group) gets offset \(offset) of \(name) again, which the source had finished")
+            }
+        }
+    }
+
+    /// Those of the share groups; nil if faults hide them.
+    private func finishedJobs(_ admin: Admin) async -> FinishedJobs? {
+        var finished: FinishedJobs = [:]
+        do {
+            for group in try await admin.groups() where group.type.lowercased() == "share" {
+                for name in try await admin.shareOffsets(of: group.id).keys.sorted() {
+                    let all: Range<Offset> = Offset(0)..<Offset(Int64.max)
+                    guard let rows = try await admin.jobs(of: group.id, in: name, among: all) else { return nil }
+                    for row in rows {
+                        guard let range = DeliveryRange(row: row), range.state.isFinished else { continue }
+                        let offsets: ClosedRange<Int64> = range.firstOffset.rawValue...range.lastOffset.rawValue
+                        finished[group.id, default: [:]][name, default: []].formUnion(offsets)
+                    }
+                }
+            }
+            return finished
+        } catch {
+            return nil
         }
     }
 
