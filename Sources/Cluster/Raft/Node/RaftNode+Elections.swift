@@ -14,6 +14,7 @@ extension RaftNode {
         guard self.isMeant(by: request.voter) else {
             return effects.append(.respond(id, .vote(self.header(.invalidVoterKey), isGranted: false)))
         }
+        if self.election.isCatchingUp, request.logEnd.offset > 0 { self.hasSeenRecords = true }
         let isGranted =
             self.mayVote(forLogEnd: request.logEnd)
             && (request.isPreVote ? self.wouldVote(for: request) : self.votes(for: request))
@@ -57,8 +58,10 @@ extension RaftNode {
         voter?.matches(self.configuration.local) ?? true
     }
 
+    /// A voter that is catching up only helps to begin a new cluster. That cannot block the first elections: a log has
+    /// records only after a majority has voted for a leader, and those voters are no longer catching up.
     private func mayVote(forLogEnd logEnd: OffsetAndEpoch) -> Bool {
-        !self.election.isCatchingUp || logEnd.offset == 0
+        !self.election.isCatchingUp || (logEnd.offset == 0 && !self.hasSeenRecords)
     }
 
     /// Lets a voter that began with an empty disk vote, once it has flushed all that the quorum has committed. A high

@@ -39,6 +39,8 @@ package struct RaftNode: Equatable, Sendable {
     var outstanding: [OutstandingRequest] = []
     /// The number of consecutive lost elections since the last contact with a leader.
     var electionsLost = 0
+    /// Whether a voter with records has asked for a vote while this one was catching up, so the cluster is not new.
+    var hasSeenRecords = false
     var announced: AnnouncedLeader?
     var silent: SilentVoter?
     var truncationCount = 0

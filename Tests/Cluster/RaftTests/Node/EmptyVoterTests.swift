@@ -45,6 +45,23 @@ struct EmptyVoterTests {
         #expect(scene.receive(Self.vote(epoch: 1, logEnd: .zero)) == expected)
     }
 
+    @Test("it helps no empty candidate after it has rejected one with records", arguments: [true, false])
+    func joinsNoNewCluster(isPreVote: Bool) {
+        var scene = Self.started()
+        _ = scene.receive(Self.vote(epoch: 6, logEnd: Self.filled, isPreVote: true))
+        let expected: [RaftEffect] = [.respond(1, .vote(.init(leaderID: nil, epoch: 6), isGranted: false))]
+        #expect(scene.receive(Self.vote(epoch: 6, logEnd: .zero, isPreVote: isPreVote)) == expected)
+    }
+
+    @Test("it does not become a candidate after it has rejected one with records")
+    func beginsNoNewCluster() {
+        var scene = Self.started()
+        _ = scene.receive(Self.vote(epoch: 6, logEnd: Self.filled, isPreVote: true))
+        _ = scene.pass(.milliseconds(100))
+        _ = scene.receive(.vote(.init(leaderID: nil, epoch: 6), isGranted: true), to: 1)
+        #expect(scene.node.role.name == .prospective)
+    }
+
     @Test("it can lead a new cluster")
     func leads() {
         var scene = Self.started()

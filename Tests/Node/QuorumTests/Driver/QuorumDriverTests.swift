@@ -116,6 +116,24 @@ struct QuorumDriverTests {
         #expect(try world.run(for: .seconds(5)) { world.hasConverged })
     }
 
+    @Test("new voters find a leader after power losses and lost messages in their first elections", arguments: [3, 5])
+    func firstElections(voters: Int) throws {
+        for seed in 1...scaled(5, thorough: 100) as ClosedRange<UInt64> {
+            let world = QuorumWorld(voters: voters, seed: seed)
+            for _ in 0..<30 {
+                let node = world.nodes[Int.random(in: 0..<voters, using: &world.random)]
+                let other = world.nodes[Int.random(in: 0..<voters, using: &world.random)]
+                world.cuts = [[node.id, other.id]]
+                if node.driver == nil { try node.start() } else { node.losePower() }
+                try world.run(for: .seconds(1)) { world.nodes.contains { $0.driver?.state.isLeader == true } }
+            }
+            world.cuts = []
+            for node in world.nodes where node.driver == nil { try node.start() }
+            let hasConverged = try world.run(for: .seconds(20)) { world.hasConverged }
+            #expect(hasConverged, "seed \(seed)")
+        }
+    }
+
     @Test("a leader whose disk hangs is replaced, and later drops the records that it has accepted meanwhile")
     func hungLeader() throws {
         let world = QuorumWorld()
