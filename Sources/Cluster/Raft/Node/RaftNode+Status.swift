@@ -11,6 +11,8 @@ package struct RaftStatus: Hashable, Sendable {
         case observer
         /// The voters have this node id with another directory, whose disk this node has lost.
         case replacement(of: ReplicaKey)
+        /// A static voter that began with an empty disk, and does not vote yet.
+        case catchingUp
         /// A voter of a set that is not known to be committed.
         case uncommitted
         /// A voter whose advertised address is not in the set yet.
@@ -46,6 +48,7 @@ extension RaftNode {
         guard !self.configuration.isBrokerOnly else { return listed == nil ? .broker : .withoutRole }
         guard let listed else { return .observer }
         guard self.isVoter else { return .replacement(of: listed.key) }
+        guard !self.election.isCatchingUp else { return .catchingUp }
         guard !self.isDynamic || self.areVotersCommitted else { return .uncommitted }
         return self.hasMoved ? .moved : .voter
     }

@@ -21,6 +21,9 @@ package struct QuorumStatus: Equatable, Sendable {
             case .replacement(let voter):
                 "this controller has a new metadata directory and does not vote in place of \(voter); run 'apus quorum "
                     + "remove \(id)' and 'apus quorum add \(id)'"
+            case .catchingUp:
+                "this controller began with an empty disk, and votes only after it has copied the metadata log; keep "
+                    + "the other voters running"
             case .uncommitted: "the latest change of the voters is not committed yet"
             case .moved:
                 "the voters do not have the advertised address of this controller yet; if that lasts, correct "

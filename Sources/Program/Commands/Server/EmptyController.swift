@@ -67,8 +67,8 @@ struct EmptyController {
         return .none
     }
 
-    /// A static voter is known by its node id alone. With an empty log, it would vote for a candidate that lacks what
-    /// it has acknowledged before.
+    /// A static voter is known by its node id alone. If the volumes of most voters are only not mounted, formatting
+    /// them could begin a new cluster.
     private func checkStaticVoter() throws {
         let isReplaced = self.image.replacedController == "\(self.id)"
         let found = try self.findLeader(mayBeNew: !isReplaced)

@@ -74,8 +74,9 @@ struct EmptyVoterTests {
     @Test("it votes once it has flushed the committed records")
     func catchesUp() {
         var scene = Self.following(epoch: 5, highWatermark: 10)
-        #expect(scene.node.election.isCatchingUp)
+        #expect(scene.node.status == RaftStatus(leaderID: 2, membership: .catchingUp))
         #expect(scene.flush().first == RaftEffect.persist(ElectionState(epoch: 5, leaderID: 2)))
+        #expect(scene.node.status == RaftStatus(leaderID: 2, membership: .voter))
         _ = scene.receive(Self.vote(epoch: 6, logEnd: Self.filled))
         #expect(scene.node.election == ElectionState(epoch: 6, voted: Scene.key(3)))
     }
