@@ -614,7 +614,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem",
                     "Groups",
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
-                    "StateMachine", "StorageFormat", "StoredObjects", "Liveness", "Shares", "Coordinators",
+                    "StateMachine", "StorageFormat", "StoredObjects", "Liveness", "Shares", "Coordinators", "Replicas",
                 ]),
             target(
                 "QuorumRecovery",

@@ -7,6 +7,7 @@ import KafkaPrimitives
 import KafkaRecords
 import LogStorage
 import ObjectStore
+import Replicas
 import StateMachine
 package import StorageFormat
 package import StoredObjects
@@ -201,10 +202,7 @@ package struct StoreRestore {
             offsets += found.backup.map { [$0] } ?? []
             skipped += found.damage
         }
-        let defaults = self.configuration.topicDefaults
-        let retention = TopicRetention(
-            milliseconds: defaults.retentionMs, bytes: defaults.retentionBytes,
-            deletes: defaults.cleanupPolicy.contains(.delete), compacts: defaults.cleanupPolicy.contains(.compact))
+        let retention = TopicRetention(self.configuration.topicDefaults)
         return try StoreFailure.catching {
             let planner = try RestorePlanner(
                 metadata: metadata, manifests: inventory.topics.flatMap(\.partitions).map(\.manifest), brokers: brokers,
