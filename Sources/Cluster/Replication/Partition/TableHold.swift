@@ -9,6 +9,8 @@ package struct TableHold: Sendable {
     package var position: EpochEndOffset?
     /// The end of the records that have waited for the whole limit.
     package private(set) var overdue: EpochEndOffset?
+    /// Whether the log lacked `position` at the last check.
+    package private(set) var isPositionLost = false
     /// Earlier ends of the committed log, the oldest first.
     private var marks: [(end: EpochEndOffset, time: Instant)] = []
 
@@ -17,15 +19,23 @@ package struct TableHold: Sendable {
 
     package init() {}
 
+    /// Begins the wait of all records again.
+    package mutating func restart() {
+        self.marks = []
+        self.overdue = nil
+    }
+
+    /// A table whose position is lost may need any record again, so the wait restarts once.
+    package mutating func note(isPositionLost: Bool) {
+        if isPositionLost, !self.isPositionLost { self.restart() }
+        self.isPositionLost = isPositionLost
+    }
+
     /// - Parameters:
     ///   - committed: the high watermark, with the epoch of the record before it.
     ///   - limit: nil while nothing waits for a table.
     package mutating func tick(committed: EpochEndOffset, limit: Interval?, now: Instant) {
-        guard let limit else {
-            self.marks = []
-            self.overdue = nil
-            return
-        }
+        guard let limit else { return self.restart() }
         precondition(limit > .zero, "a limit of 0 holds nothing")
         while let first = self.marks.first, now - first.time >= limit {
             self.overdue = first.end

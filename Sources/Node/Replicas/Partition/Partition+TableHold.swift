@@ -5,7 +5,13 @@ import Replication
 /// Drives the `TableHold` of a replica.
 extension Partition {
     func noteTablePosition(_ position: EpochEndOffset?) {
-        self.withState { $0.tableHold.position = position }
+        self.withState { (state) -> Void in
+            // A cut has removed rows, whose records may be older than the hold.
+            if let former = state.tableHold.position, let position, position.endOffset < former.endOffset {
+                state.tableHold.restart()
+            }
+            state.tableHold.position = position
+        }
     }
 
     /// Ends the wait of the records that have reached `apus.table.hold.ms`.
@@ -13,6 +19,8 @@ extension Partition {
     /// - Returns: their offsets; nil if the table has them all.
     package func expireTableHold(now: Instant) -> Range<Offset>? {
         self.change { (state, _) -> Range<Offset>? in
+            let isLost: Bool = state.lacksTablePosition
+            state.tableHold.note(isPositionLost: isLost)
             let before = state.tableOffset
             let committed = state.committedEnd
             let limit = state.policy.tableHoldMax
@@ -36,10 +44,16 @@ extension Partition.State {
     /// Retention and compaction leave the records from here on to the topic's table.
     fileprivate var tableOffset: Offset {
         guard self.policy.tableHoldMax != nil else { return Offset(Int64.max) }
-        // A table whose position this log lacks may remove earlier rows too, and read their records again.
-        let shared: Offset = self.sharedEnd(with: self.tableHold.position)
-        let released: Offset = shared == self.tableHold.position?.endOffset ? shared : Offset(0)
-        return max(self.log.logStartOffset, released, self.sharedEnd(with: self.tableHold.overdue))
+        let unheld: Offset = max(self.log.logStartOffset, self.sharedEnd(with: self.tableHold.overdue))
+        guard self.lacksTablePosition else { return max(unheld, self.sharedEnd(with: self.tableHold.position)) }
+        // The table may remove earlier rows too, and read their records again. The next check restarts their wait.
+        return self.tableHold.isPositionLost ? unheld : self.log.logStartOffset
+    }
+
+    /// Whether the table has read records that this log has lost, or has not copied yet.
+    fileprivate var lacksTablePosition: Bool {
+        guard let position = self.tableHold.position, position.endOffset > self.log.logStartOffset else { return false }
+        return self.sharedEnd(with: position) < position.endOffset
     }
 
     /// The end of the records that retention may delete.

@@ -102,6 +102,24 @@ struct TableHoldTests {
         #expect(try self.startAfterRetention() == 3)
     }
 
+    @Test("Old records wait for the whole limit again when the table's position is lost or goes back")
+    func restart() throws {
+        func expire(at second: Int64) -> Range<Offset>? {
+            self.partition.expireTableHold(now: self.start + Interval.seconds(second))
+        }
+        self.commit(3)
+        var released: [Range<Offset>?] = [expire(at: 0), expire(at: 100)]
+        self.commit(5)
+        var starts: [Offset] = [try self.startAfterRetention()]
+        released += [expire(at: 101), expire(at: 200), expire(at: 201)]
+        self.commit(0, epoch: .unknown)
+        starts.append(try self.startAfterRetention())
+        let overdue: Range<Offset> = 0..<3
+        let expected: [Range<Offset>?] = [nil, nil, nil, nil, overdue]
+        #expect(released == expected)
+        #expect(starts == [0, 0])
+    }
+
     @Test("DeleteRecords frees the disk without waiting for the table")
     func deletion() throws {
         _ = self.partition.deleteRecords(before: 2)
