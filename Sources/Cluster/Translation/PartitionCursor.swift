@@ -113,6 +113,8 @@ package struct PartitionCursor: Sendable {
         self.resume(from: start)
         if self.divergedCount == 0 { self.lastBatch = start.lastBatch }
         self.checkForRival(since: start)
+        // Rows below the cut may have their commit above it, which another truncation can lose.
+        if self.cut != nil { self.noteTransaction() }
     }
 
     /// The next offset to read.

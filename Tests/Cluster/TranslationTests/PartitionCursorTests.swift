@@ -105,6 +105,21 @@ import Translation
         #expect(counts == [0, 0, 3])
     }
 
+    @Test("a second truncation is noticed if it loses only markers above the first cut") func secondCut() throws {
+        let highWatermark: TablePosition = self.at(8, 1)
+        let first = self.truncated(at: 8) { log in
+            log.stableEnd = 5
+            log.highWatermark = highWatermark
+        }
+        let end: TablePosition = try #require(first.range).end
+        let ends: [LeaderEpoch: TablePosition] = [1: self.at(6, 1)]
+        var log = PartitionCursor.Log(leaderEpoch: 10, offsets: Offset(3)..<Offset(100), epochEnds: ends)
+        log.allowsCuts = true
+        log.stableEnd = 4
+        let second = PartitionCursor(0, from: end, to: 4, in: log)
+        #expect(second.cut == TableCut(partition: 0, offset: 4, keptEpoch: nil))
+    }
+
     @Test("the rows of a log that was lost as a whole stay, also in later cuts") func wholeLoss() throws {
         let ends: [LeaderEpoch: TablePosition] = [1: self.at(0, 1), 2: self.at(4, 2)]
         var log = PartitionCursor.Log(leaderEpoch: 9, offsets: Offset(0)..<Offset(100), epochEnds: ends)
