@@ -42,17 +42,24 @@ struct RecordLedger {
     /// - Parameters:
     ///   - isWhole: whether no committed batch follows.
     ///   - forkStarts: a transaction that is open there may have had another marker.
-    func rows(of log: [BatchDigest], isWhole: Bool, forkStarts: [Offset]) -> (rows: [Row], unknown: [Range<Offset>]) {
+    ///   - lostAborts: a transaction that is open there may have been aborted, although this log commits it.
+    func rows(of log: [BatchDigest], isWhole: Bool, forkStarts: [Offset], lostAborts: [Offset])
+        -> (rows: [Row], unknown: [Range<Offset>])
+    {
         var committed: [BatchDigest] = []
         var doubtful: [BatchDigest] = []
         var open: [ProducerID: [BatchDigest]] = [:]
         var unknown: [Range<Offset>] = []
+        var mayBeAborted: Set<Offset> = []
         var next: Offset = 0
         for batch in log {
             if batch.baseOffset > next { unknown.append(next..<batch.baseOffset) }
             if batch.baseOffset > next || forkStarts.contains(next) {
                 doubtful.append(contentsOf: open.values.joined())
                 open = [:]
+            }
+            if lostAborts.contains(next) {
+                for begun in open.values.joined() { mayBeAborted.insert(begun.baseOffset) }
             }
             next = batch.endOffset
             if batch.isMarker {
@@ -66,7 +73,11 @@ struct RecordLedger {
         if !isWhole || forkStarts.contains(next) { doubtful.append(contentsOf: open.values.joined()) }
         var rows: [Row] = []
         for batch in committed.sorted(by: { $0.baseOffset < $1.baseOffset }) {
-            if let known = self.rows(in: batch) { rows += known } else { doubtful.append(batch) }
+            if !mayBeAborted.contains(batch.baseOffset), let known = self.rows(in: batch) {
+                rows += known
+            } else {
+                doubtful.append(batch)
+            }
         }
         for batch in doubtful { unknown.append(batch.baseOffset..<batch.endOffset) }
         return (rows: rows, unknown: unknown)

@@ -53,6 +53,26 @@ struct RowComparisonTests {
         #expect(isRefused == isMarker)
     }
 
+    @Test("A transaction that is open at a fork may lack rows, but has none if it is aborted", arguments: [false, true])
+    func lostOutcome(isAbort: Bool) {
+        let row = self.row(0, key: 1)
+        var ledger = RecordLedger()
+        ledger.add(row)
+        var batch = BatchDigest(baseOffset: 0, endOffset: 1, epoch: 0, bytes: 0)
+        batch.isTransactional = true
+        var marker = BatchDigest(baseOffset: 1, endOffset: 2, epoch: 1, bytes: 0)
+        marker.isMarker = true
+        marker.isAbort = isAbort
+        var log = BatchList()
+        log.append(batch)
+        log.append(marker)
+        let fork = LogFork(cutAt: 1, epoch: 1, committedEnd: 2)
+        let check = RowComparison(end: 2, epoch: 1, log: log, claimedEnd: 2, forks: [fork], ledger: ledger)
+        let isRefused: Bool = check.difference(of: [row], isKeyed: false, lostCount: 0) != nil
+        #expect(isRefused == isAbort)
+        #expect(check.difference(of: [], isKeyed: false, lostCount: 0) == nil)
+    }
+
     @Test("Several forks excuse no repeat, no low count, and no old row in place of one that was never lost")
     func severalForks() {
         let (old, new) = (self.row(0, key: 1), self.row(1, key: 2, epoch: 3))

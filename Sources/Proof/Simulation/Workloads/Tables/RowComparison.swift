@@ -20,9 +20,11 @@ struct RowComparison {
         excusedStarts: [Offset] = [], ledger: RecordLedger
     ) {
         let batches = Self.batches(leadingTo: end, in: epoch, log: log, forks: forks)
+        // The next commit of its producer can commit a transaction whose abort marker was lost. The table keeps it aborted.
+        let lostAborts: [Offset] = forks.compactMap { $0.start }
         let found = ledger.rows(
             of: batches, isWhole: claimedEnd == log.endOffset && batches == log.batches,
-            forkStarts: excusedStarts)
+            forkStarts: excusedStarts, lostAborts: lostAborts)
         var unknown: [Range<Offset>] = found.unknown.filter { $0.lowerBound < end }
         let knownEnd: Offset = batches.last?.endOffset ?? 0
         if knownEnd < end { unknown.append(knownEnd..<end) }

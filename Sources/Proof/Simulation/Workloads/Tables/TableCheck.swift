@@ -99,10 +99,6 @@ final class TableCheck {
         }
     }
 
-    private func isCaughtUp(_ position: TablePosition, in id: TopicIDPartition) -> Bool {
-        position.offset == self.watch.memory.claimedEnd(id)
-    }
-
     private func compare(_ summary: TableSummary, of topic: TopicImage) throws(Violation) {
         let memory = self.watch.memory
         self.isBlind = false
@@ -115,13 +111,20 @@ final class TableCheck {
             guard position.offset <= end else {
                 throw Violation(self.invariant, "\(place), but the committed records end at \(end)")
             }
-            // A later commit of its producer can commit a transaction whose abort marker was lost.
-            let excused: [Offset] = forks.compactMap { $0.start }
+            // The table must have undone or reported a lost commit, or be bound to notice it in its next round.
+            let basis: TablePosition = position.markers ?? position
+            let excused: [Offset] = forks.compactMap { (fork: LogFork) -> Offset? in
+                guard let start = fork.start else { return nil }
+                let willNotice: Bool = basis.epoch < fork.epoch && basis.offset > start
+                return willNotice || summary.divergedCount > 0 ? start : nil
+            }
             // Rows of lost records may stay only if the log has nothing left of the records before them.
             let logStart: Offset = memory.claimedStarts[id] ?? Offset(0)
             let mayKeepRows: Bool = forks.contains { ($0.start ?? logStart) <= logStart }
-            // After a cut, a keyed table has only the keys that the log still has.
-            let readableStart: Offset = memory.mayCompact(id) && !self.isCaughtUp(position, in: id) ? end : logStart
+            // After a cut, a keyed table lacks compacted keys until it has caught up, and must report expired ones.
+            let expiredEnd: Offset = summary.lostAt == nil ? Offset(0) : logStart
+            let isCaughtUp: Bool = position.offset == memory.claimedEnd(id)
+            let readableStart: Offset = memory.mayCompact(id) && !isCaughtUp ? end : expiredEnd
             let comparison = RowComparison(
                 end: position.offset, epoch: position.epoch, log: memory.committed[id] ?? BatchList(),
                 claimedEnd: memory.claimedEnd(id), forks: forks, excusedStarts: excused,
