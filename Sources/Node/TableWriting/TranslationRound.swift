@@ -335,7 +335,7 @@ final class TranslationRound: @unchecked Sendable {
             self.job.services.records.increment(by: self.rows.recordCount)
             for range in proposal.ranges where range.skippedCount > 0 || range.divergedCount > 0 {
                 self.job.services.tier.services.log.warn(
-                    "a table differs from its topic: it skips deleted, compacted or invalid records, and keeps rows that the log has lost",
+                    "a table differs from its topic: it skips deleted, compacted or invalid records, or cannot undo records that the log has lost",
                     [
                         "partition": LogValue(TopicPartition(topic: self.job.table.name, partition: range.partition)),
                         "position": LogValue(range.start?.offset ?? Offset.unknown),

@@ -48,7 +48,7 @@ package struct TableRoutes: Sendable {
         o.field("skipped_records", number, "Offsets that were deleted too early, or could not be applied.") {
             $0.summary?.skippedCount ?? 0
         }
-        o.field("diverged_records", number, "Offsets that the topic has lost after they became rows.") {
+        o.field("diverged_records", number, "Lost offsets of the topic that the table cannot undo.") {
             $0.summary?.divergedCount ?? 0
         }
     }

@@ -128,7 +128,8 @@ import Translation
         var first = PartitionCursor(0, from: self.at(10, 1), to: 100, in: log)
         #expect(first.cut == nil)
         first.advance(to: 6, epoch: 2)
-        let cut = try #require(PartitionCursor(0, from: first.range?.end, to: 100, in: log).cut)
+        let second = PartitionCursor(0, from: first.range?.end, to: 100, in: log)
+        let cut: TableCut = try #require(second.cut)
         let found: [Bool] = [cut.removes(3, in: 2), cut.removes(4, in: 2), cut.removes(4, in: 1)]
         #expect(found == [false, true, false])
     }

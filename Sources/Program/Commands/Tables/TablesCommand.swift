@@ -105,7 +105,7 @@ enum TablesCommand {
         }
         if table.shown("diverged_records") != "0" {
             notes.append(
-                "lost by the topic, and not undone: up to \(self.counted(table.shown("diverged_records"), "record"))")
+                "the table cannot undo up to \(self.counted(table.shown("diverged_records"), "lost record"))")
         }
         return notes
     }

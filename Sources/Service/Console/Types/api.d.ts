@@ -1747,7 +1747,7 @@ declare namespace API {
     location: string | null;
     /** Offsets that were deleted too early, or could not be applied. */
     skipped_records: Int64;
-    /** Offsets that the topic has lost after they became rows. */
+    /** Lost offsets of the topic that the table cannot undo. */
     diverged_records: Int64;
   }
 

@@ -58,7 +58,7 @@ extension Failback {
             // A table that was switched off still has its rows.
             guard table.isOn || table.holdChange > 0 else { continue }
             if topic.verdict.action == .cut {
-                let reason = "its table keeps the effect of the records that are cut, until you build the table again"
+                let reason = "its table loses the rows of the records that are cut"
                 notes.append(Omission(.topic, topic.name, reason))
             } else if topic.verdict.action == .recopy {
                 let loss = "copying it anew deletes its table, and rows return only if the other side has their records"

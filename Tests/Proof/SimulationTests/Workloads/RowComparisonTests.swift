@@ -53,7 +53,8 @@ struct RowComparisonTests {
         #expect(isRefused == isMarker)
     }
 
-    @Test("A transaction that is open at a fork may lack rows, but has none if it is aborted", arguments: [false, true])
+    @Test(
+        "A transaction that is open at a fork may lack rows, but has none if it is aborted", arguments: [false, true])
     func lostOutcome(isAbort: Bool) {
         let row = self.row(0, key: 1)
         var ledger = RecordLedger()

@@ -71,7 +71,7 @@ export function tablePage(view) {
       ),
       noticeSlot(
         "warn",
-        one.diverged_records !== "0" && `The topic lost the records of up to ${plural(one.diverged_records, "row")}.`,
+        one.diverged_records !== "0" && `The table cannot undo up to ${plural(one.diverged_records, "lost record")}.`,
       ),
       stats([
         { label: "State", value: state(one), note: words(one.mode) },
