@@ -58,7 +58,7 @@ final class DiskSpace: Sendable {
         if taken > self.measureAt.load(ordering: .relaxed) { self.measureSoon() }
     }
 
-    /// Counts the next step of a move or a compaction. Throws the error of a full disk if it has no room.
+    /// Counts the next step of a copy. Throws the error of a full disk if it has no room.
     func takeStep(of byteCount: Int, for use: DiskReserve.Use) throws(LogError) {
         guard self.hasRoom(for: use) else {
             let path = self.watch.withLock { $0?.path } ?? ""

@@ -123,7 +123,7 @@ extension Partition {
 
     private func goOn(with pass: CompactionPass, bytesMax: Int) throws(LogError) -> CompactionStep {
         let ticket = pass.ticket
-        try self.writer?.space.takeStep(of: bytesMax, for: self.useOfCopies)
+        try self.requireRoomForCopies()
         let progress: CompactionProgress
         do throws(LogError) {
             progress = try pass.step(bytesMax: bytesMax)
@@ -132,6 +132,8 @@ extension Partition {
             guard self.withState({ $0.log.isCurrent(ticket) }) else { return .isOvertaken }
             throw error
         }
+        // Not `bytesMax`, or a small log would use up the room that is left.
+        self.writer?.space.take(progress.bytes)
         if let replacement = progress.replacement {
             guard try self.withState({ (state) throws(LogError) in try state.log.replace(replacement) }) else {
                 return .isOvertaken
