@@ -46,7 +46,7 @@ struct TableContent: Sendable {
         entry.file.statistics = file.statistics.filter { $0.fieldID <= KafkaColumn.offset.rawValue }
         entry.file.splitOffsets = []
         let column = KafkaColumn.timestamp.rawValue
-        if file.statistics.contains(where: { $0.fieldID == column && $0.nullCount == 0 }) {
+        if file.key.kind == .rows, file.statistics.contains(where: { $0.fieldID == column && $0.nullCount == 0 }) {
             entry.lastTime = file.longBounds(of: column).map { Timestamp($0.upperBound / 1000) }
         }
         self.files[file.key] = entry
