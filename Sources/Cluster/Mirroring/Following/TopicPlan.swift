@@ -186,3 +186,16 @@ extension FollowedTopic {
         else { return nil }
     }
 }
+
+extension FollowedConfigs {
+    /// These are copied where the source sets them. They can be changed here, so that a copy can still be deleted.
+    package static func safeguards(of link: MirrorLink) -> Set<String> {
+        guard link.copiesSafeguards else { return [] }
+        // Without the source's schemas, validation would refuse every producer after a failover.
+        guard link.copiesSchemas else { return [DeletionProtection.key] }
+        return [
+            DeletionProtection.key, "confluent.key.schema.validation", "confluent.key.subject.name.strategy",
+            "confluent.value.schema.validation", "confluent.value.subject.name.strategy",
+        ]
+    }
+}
