@@ -77,6 +77,8 @@ struct CollectorScenarios {
             try s.restart(1)
             try s.pass(.seconds(20))
             #expect(s.store.object(key) != nil)
+            // Each scenario ends with a store that has no garbage.
+            s.store.set(key, to: nil)
         }
     }
 

@@ -115,6 +115,8 @@ package final class AdminWorkload: Workload, @unchecked Sendable {
             return self.requests.start("no topic to extend")(.noError)
         }
         let note = self.requests.start("extending \(topic.name)")
+        self.context.addedPartitions.insert(
+            TopicPartition(topic: topic.name, partition: PartitionIndex(topic.partitionCount)))
         admin.grow(topic.name, to: topic.partitionCount + 1) { code in
             if code == .noError, let place = self.context.topics.firstIndex(where: { $0.name == topic.name }) {
                 self.context.topics[place].partitionCount = max(

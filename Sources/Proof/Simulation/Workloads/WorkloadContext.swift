@@ -9,6 +9,8 @@ package final class WorkloadContext {
     package let watch: ClusterWatch
     package private(set) var history = ClientHistory()
     package var topics: [WorkloadTopic]
+    /// The partitions that may have been added to these topics.
+    var addedPartitions: Set<TopicPartition> = []
     /// Topics whose deletion was requested. Their remaining records are not checked.
     package private(set) var doomed: Set<String> = []
     package private(set) var clients: [SimulatedClient] = []

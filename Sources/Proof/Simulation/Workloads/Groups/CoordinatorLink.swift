@@ -124,8 +124,9 @@ final class CoordinatorLink: @unchecked Sendable {
             for topic in group.topics {
                 for result in topic.partitions where result.errorCode == .noError {
                     let key = TopicPartition(topic: topic.name, partition: result.partitionIndex)
+                    let isAdded = self.group.context.addedPartitions.contains(key)
                     self.group.note { ledger throws(Violation) in
-                        try ledger.read(result.committedOffset, of: key, in: generation)
+                        try ledger.read(result.committedOffset, of: key, in: generation, isAdded: isAdded)
                     }
                     positions[key] = max(0, result.committedOffset)
                 }

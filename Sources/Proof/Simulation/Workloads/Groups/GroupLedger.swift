@@ -106,13 +106,18 @@ package struct GroupLedger {
 
     /// A member has fetched the committed offset of a partition after it was assigned.
     ///
-    /// - Parameter offset: the offset; -1 if none is committed.
-    package mutating func read(_ offset: Offset, of partition: TopicPartition, in generation: Int32) throws(Violation) {
+    /// - Parameters:
+    ///   - offset: the offset; -1 if none is committed.
+    ///   - isAdded: whether the partition was added to its topic, so that the coordinator may have stored its start.
+    package mutating func read(
+        _ offset: Offset, of partition: TopicPartition, in generation: Int32, isAdded: Bool = false
+    ) throws(Violation) {
         // The response may be older than commits of later owners.
         guard generation == self.currentGeneration(of: partition) else { return }
         var standing = self.standings[partition] ?? Standing()
         let isKnown = offset == standing.known?.offset ?? .unknown
-        guard isKnown || standing.possible.contains(where: { $0.offset == offset }) else {
+        let isStart = isAdded && offset == 0 && standing.known == nil
+        guard isKnown || isStart || standing.possible.contains(where: { $0.offset == offset }) else {
             let known = standing.known.map { "\($0.offset) of generation \($0.generation)" } ?? "nothing"
             throw Violation(
                 .keptCommits,
