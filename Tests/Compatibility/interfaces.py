@@ -86,7 +86,8 @@ def metrics(cluster):
 
 def give_up_record(cluster, topic):
     """A share group releases the first record of the topic up to its limit of deliveries."""
-    group, port = new_group(cluster, **{"share.delivery.count.limit": "2"}), cluster.port + leader(cluster, topic).leader_id
+    group = new_group(cluster, **{"share.delivery.count.limit": "2", "apus.share.retry.backoff.ms": "0"})
+    port = cluster.port + leader(cluster, topic).leader_id
     printed(cluster.program, *f"groups reset-offsets -g {group} -t {topic} --share --to-earliest --execute -b {cluster.plain}".split())
     with Connection(port) as connection:
         topic_id = connection.ask("Metadata", 12, Topics=[{"Name": topic}])["Topics"][0]["TopicId"]

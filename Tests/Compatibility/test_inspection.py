@@ -105,7 +105,7 @@ def test_clients_cannot_write_alter_or_delete_the_topics_and_see_no_probe_groups
     for topic in OWN:
         for status, answer in (api.request("DELETE", f"topics/{topic}"), api.request("PATCH", f"topics/{topic}", {"partitions": 9}),
                                api.request("PATCH", "configs", {"set": {"retention.ms": "1"}}, type="topic", name=topic)):
-            assert status == 400 and "belongs to inspection" in answer["message"], answer
+            assert status == 400 and answer["error"] == "INVALID_TOPIC_EXCEPTION", answer
 
 
 def test_a_recreated_topic_inherits_no_remark(api):

@@ -398,7 +398,7 @@ declare namespace API {
     class: string | null;
     /** Of the connector together with its tasks. */
     state: string;
-    /** Without DescribeConfigs, only the class of the exception. */
+    /** Without DescribeConfigs and Read on its topics, only the class of the exception. */
     cause: string | null;
     group: string | null;
     /** In records. It needs Describe on the sink's group and topics. */
