@@ -84,16 +84,16 @@ def metrics(cluster):
     return found
 
 
-def give_up_record(cluster, topic):
-    """A share group releases the first record of the topic up to its limit of deliveries."""
-    group = new_group(cluster, **{"share.delivery.count.limit": "2", "apus.share.retry.backoff.ms": "0"})
+def release_record(cluster, topic, deliveries, pause):
+    """A new share group with a limit of two deliveries releases the first record of the topic so often."""
+    group = new_group(cluster, **{"share.delivery.count.limit": "2", "apus.share.retry.backoff.ms": str(pause)})
     port = cluster.port + leader(cluster, topic).leader_id
     printed(cluster.program, *f"groups reset-offsets -g {group} -t {topic} --share --to-earliest --execute -b {cluster.plain}".split())
     with Connection(port) as connection:
         topic_id = connection.ask("Metadata", 12, Topics=[{"Name": topic}])["Topics"][0]["TopicId"]
     member = Session(port, group, topic_id, "worker")
     with member.connection:
-        for _ in range(2):
+        for _ in range(deliveries):
             wait_until(lambda: member.fetch(1, True, 500)[1], 30, "the record comes")
             member.ask("ShareAcknowledge", [(0, 0, [RELEASE])])
 
@@ -133,7 +133,8 @@ def used_cluster(program, folder, worker):
             printed(program, "alerts", "add", "used", "--group", "used", "--records", "0", "-b", cluster.plain)
             wait_until(lambda: "metric apus_findings_by_check label check" in metrics(cluster), 20, "a finding is shown", 0.2)
             wait_until(lambda: "metric apus_client_cumulative_total label name" in metrics(cluster), 20, "a push is shown", 0.2)
-            give_up_record(cluster, "used")
+            release_record(cluster, "used", deliveries=2, pause=0)
+            release_record(cluster, "used", deliveries=1, pause=300_000)
             printed(program, "configs", "set", "--broker-defaults", f"apus.connect.cluster.used.urls={worker.url}", "-b", cluster.plain)
             wait_until(lambda: "metric apus_connect_tasks label state" in metrics(cluster), 20, "workers are shown", 0.2)
             yield cluster
