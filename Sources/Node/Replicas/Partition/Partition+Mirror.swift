@@ -67,6 +67,18 @@ extension Partition.State {
         }
     }
 
+    /// The end of the records whose local segments may go. A mirror learns of the source's start before it learns of a lowered
+    /// retention, so it keeps the segments for `file.delete.delay.ms`, in which they can still enter the bin.
+    mutating func deletableEnd(at time: Timestamp) -> Offset {
+        let delay = self.policy.log.fileDeleteDelay.milliseconds
+        guard self.policy.writers == .mirror, delay > 0 else { return self.expirableEnd }
+        let seen = self.mirroredStart
+        if seen.offset == seen.settled || time - seen.time >= delay {
+            self.mirroredStart = (self.log.logStartOffset, time, settled: seen.offset)
+        }
+        return min(self.mirroredStart.settled, self.expirableEnd)
+    }
+
     fileprivate func mirrorAdmission(_ writer: LogWriter?) -> ErrorCode {
         let isFull = self.policy.log.storage != .local && self.log.trackedProducerCount >= ObjectLimits.producerCountMax
         return isFull ? .throttlingQuotaExceeded : self.admission(requiredAcks: -1, isMarker: false, writer: writer)

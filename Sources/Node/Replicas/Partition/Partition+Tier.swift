@@ -269,7 +269,7 @@ extension Partition.State {
         guard !self.agreement.skipping.needSegments(outOfSync: outOfSync, at: time) else { return }
         let count =
             log.configuration.storage == .local
-            ? log.expiredSegmentCount(now: time, highWatermark: self.expirableEnd)
+            ? log.expiredSegmentCount(now: time, highWatermark: self.deletableEnd(at: time))
             : log.droppableSegmentCount(manifest: manifest, now: time, highWatermark: highWatermark)
         guard log.configuration.binID == nil else { return try log.hideSegments(count) }
         result.deletedSegments = try log.dropSegments(count, now: time)

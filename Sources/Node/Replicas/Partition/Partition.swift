@@ -82,6 +82,8 @@ package final class Partition: Sendable {
         var writeAhead: WriteAheadTerm?
         /// The log start offset of a mirror's source, until the leader of that epoch has advanced its own to it.
         var sourceStart: (offset: Offset, epoch: LeaderEpoch)?
+        /// A log start offset that a mirror has had since `time`, and an earlier one that it has had for long enough.
+        var mirroredStart: (offset: Offset, time: Timestamp, settled: Offset) = (0, 0, 0)
         /// Whether this process has created the log, and the replica has not been in the ISR since.
         var isJoining: Bool
         /// When the log last started again without the producers of earlier records. Survives no restart of the process.
