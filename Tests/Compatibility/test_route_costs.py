@@ -133,7 +133,7 @@ def furnish(node, source, section):
     alice("PUT", "/mode/alice.t-value", {"mode": "READWRITE"})
     alice.produce("alice.t", [{"value": {"schema_version": 1, "data": {}}}] * 10_000)
     alice("POST", "group/offsets", {"offsets": [{"topic": "alice.t", "partition": 0, "offset": 0}]}, id="alice.g")
-    admin("PUT", "users", {"password": SECRETS["dora"]}, name="dora")
+    admin("PUT", "users", {"password": SECRETS["dora"], "inherit": True}, name="dora")
     admin("PATCH", "configs", {"set": {"compression.type": "producer"}}, type="broker_defaults")
     (node.folder / "sources/old.properties").write_text(f"bootstrap.servers=127.0.0.1:{source.port}\n")
     admin("POST", "mirrors", {"name": "old", "source": "old.properties", "topics": ["copied"]})
