@@ -253,8 +253,13 @@ package struct ApplyPlan: Sendable {
             self.withdrawn += own.filter { $0.verb != .created || key.kind != .topic }
             return
         }
-        self.withdrawn += own.filter { $0.verb == .declares }
         let isOwn = self.settleOwnership(of: old)
+        if !isOwn, !isRevoked, self.isAbandonedRight(old) {
+            // The declaration stays, so that later checks fail too.
+            self.surplus.append("\(key) is not in the files, and predates this set; use 'apus acls remove'")
+            return
+        }
+        self.withdrawn += own.filter { $0.verb == .declares }
         if isRevoked { return }
         guard isOwn else {
             if own.contains(where: { $0.verb == .declares }) {
@@ -289,6 +294,14 @@ package struct ApplyPlan: Sendable {
         } else {
             self.notes.append("\(key) is not in the files; --prune deletes it")
         }
+    }
+
+    /// Whether an ACL that has left the files still grants something, and no file accounts for that.
+    private func isAbandonedRight(_ old: Resource) -> Bool {
+        guard old.acl != nil, !self.options.prunesAll, !self.state.holders(of: old).isEmpty else { return false }
+        let facts = self.facts[old.key, default: []]
+        return facts.contains(SetFact(self.options.set, .declares, old.key))
+            && !facts.contains(where: { $0.verb == .keeps }) && self.otherSet(declaring: old.key) == nil
     }
 
     /// Resolves an open attempt, and returns whether the set has created the resource.

@@ -64,6 +64,23 @@ struct SurplusRightsTests {
             self.steps(self.plan([], manual: [Self.acl()], prunes: true)) == ["delete \(Self.right)", "delete User a"])
     }
 
+    @Test("a right that predates the set and has left its files stays surplus until the set is retired")
+    func earlierRight() throws {
+        let acl = try #require(self.read([Self.acl()]).first)
+        var state = ObservedCluster()
+        state.resources[acl.key] = acl
+        state.facts = [SetFact("a", .declares, acl.key)]
+        var options = ApplyOptions(set: "a")
+        options.prunes = true
+        let plan = ApplyPlan([], state: state, options: options)
+        #expect(plan.surplus == ["\(Self.right) is not in the files, and predates this set; use 'apus acls remove'"])
+        #expect(plan.steps.isEmpty && plan.withdrawn.isEmpty)
+        options.prunesAll = true
+        let retired = ApplyPlan([], state: state, options: options)
+        #expect(retired.surplus.isEmpty && retired.steps.isEmpty)
+        #expect(retired.withdrawn == state.facts)
+    }
+
     @Test("denials, other users and the rights of another set stay")
     func kept() {
         let denials = [Self.acl("User:a", "deny"), Self.acl("Role:r", "deny"), Self.role]
