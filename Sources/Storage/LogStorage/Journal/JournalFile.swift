@@ -9,7 +9,8 @@ import KafkaRecords
 /// block (4), and the payload.
 ///
 /// A file is written again and again, each time in a higher generation, so that a commit allocates no space. Block 0 is an
-/// empty commit that begins the generation. Records never stand at the start of a block, so none can pass for a commit.
+/// empty commit that begins the generation. In place of a payload it has the number of the file's flushed blocks (4), which
+/// reveals a file that was cut short. Records never stand at the start of a block, so none can pass for a commit.
 struct JournalFile: ~Copyable {
     /// What a file holds.
     struct Contents {
@@ -22,6 +23,8 @@ struct JournalFile: ~Copyable {
         let generation: Int64
         let commit: Range<Int>
         let payload: ByteSlice
+        /// The file has at least so many blocks. Only block 0 tells it.
+        let fileBlockCount: Int
     }
 
     static let blockBytes = OpenFile.blockBytes
@@ -35,7 +38,7 @@ struct JournalFile: ~Copyable {
     private(set) var generation: Int64 = 0
     /// The number of the next block.
     private var end = 0
-    private var blockCount = 0
+    private var blockCount = 1
     private var buffer = ByteStorage(capacity: 0)
 
     private init(_ file: OpenFile) { self.file = file }
@@ -56,14 +59,30 @@ struct JournalFile: ~Copyable {
     mutating func begin(_ generation: Int64) throws(FileSystemError) {
         precondition(generation > self.generation, "old blocks would pass for new ones")
         self.generation = generation
-        self.end = 0
-        try self.commit(UnsafeRawBufferPointer(start: nil, count: 0))
+        self.end = 1
+        try self.writeFirstBlock()
     }
 
     /// Appends a commit, which survives a power loss when this returns. A power loss during the call keeps or drops all of it.
     mutating func commit(_ payload: UnsafeRawBufferPointer) throws(FileSystemError) {
         let commit = self.end..<self.end + max(1, (payload.count + Self.payloadBytes - 1) / Self.payloadBytes)
         let growth = commit.upperBound > self.blockCount ? min(self.blockCount, Self.growthBlocksMax) : 0
+        try self.write(payload, as: commit, growth: growth)
+        self.end = commit.upperBound
+        guard self.end > self.blockCount else { return }
+        // Only after the flush, or a power loss could leave the file shorter than block 0 says.
+        self.blockCount = self.end + growth
+        try self.writeFirstBlock()
+    }
+
+    private mutating func writeFirstBlock() throws(FileSystemError) {
+        try self.write(UnsafeRawBufferPointer(start: nil, count: 0), as: 0..<1, growth: 0)
+    }
+
+    /// Writes and flushes the blocks of a commit, followed by `growth` empty ones.
+    private mutating func write(_ payload: UnsafeRawBufferPointer, as commit: Range<Int>, growth: Int)
+        throws(FileSystemError)
+    {
         let blocks = self.room(for: commit.count + growth)
         blocks.initializeMemory(as: UInt8.self, repeating: 0)
         for (index, number) in commit.enumerated() {
@@ -78,13 +97,14 @@ struct JournalFile: ~Copyable {
             block.storeBytes(of: Int32(commit.lowerBound).bigEndian, toByteOffset: 20, as: Int32.self)
             block.storeBytes(of: Int32(commit.upperBound).bigEndian, toByteOffset: 24, as: Int32.self)
             UnsafeMutableRawBufferPointer(rebasing: block[Self.headerBytes...]).copyMemory(from: part)
+            if number == 0 {
+                block.storeBytes(of: Int32(self.blockCount).bigEndian, toByteOffset: Self.headerBytes, as: Int32.self)
+            }
             let checksum = CRC32C.checksum(of: UnsafeRawBufferPointer(rebasing: block[4...]))
             block.storeBytes(of: checksum.bigEndian, as: UInt32.self)
         }
-        try self.file.write(UnsafeRawBufferPointer(blocks), at: Int64(self.byteCount))
+        try self.file.write(UnsafeRawBufferPointer(blocks), at: Int64(commit.lowerBound * Self.blockBytes))
         try self.file.synchronize()
-        self.end = commit.upperBound
-        self.blockCount = max(self.blockCount, self.end + growth)
     }
 
     /// Memory for so many blocks, aligned as writes that bypass the page cache need it.
@@ -101,7 +121,7 @@ struct JournalFile: ~Copyable {
 
     /// Reads a file, without its last commit if a crash has left that incomplete. Returns nil if the file has no generation.
     ///
-    /// Throws `corruptFile` if an earlier commit is damaged, because that one may have been acknowledged.
+    /// Throws `corruptFile` if the file is cut short or an earlier commit is damaged, because that may lose acknowledged records.
     static func read(_ path: String, _ fileSystem: FileSystemPort) throws(LogError) -> Contents? {
         let bytes = try LogError.storage { () throws(FileSystemError) in
             try fileSystem.contents(of: path, maxBytes: Int(Int32.max))
@@ -109,7 +129,10 @@ struct JournalFile: ~Copyable {
         guard let bytes else { return nil }
         var blocks: [Block?] = []
         for number in 0..<bytes.count / Self.blockBytes { blocks.append(try Self.block(number, of: bytes, path: path)) }
-        // A power loss can tear block 0 while it begins a generation. The previous generation is still complete then.
+        if let first = blocks.first, let count = first?.fileBlockCount, count > blocks.count {
+            throw LogError(.corruptFile, "\(path) is cut short at byte \(bytes.count)")
+        }
+        // A power loss can tear block 0 while it is written again. The generation of block 1 is still complete then.
         guard let generation = blocks.prefix(2).lazy.compactMap({ $0?.generation }).first else {
             guard blocks.contains(where: { $0 != nil }) else { return nil }
             throw LogError(.corruptFile, "\(path) is damaged at byte 0")
@@ -150,6 +173,7 @@ struct JournalFile: ~Copyable {
         }
         return Block(
             generation: field(Int64.self, at: 8), commit: first..<end,
-            payload: bytes[Self.headerBytes..<Self.headerBytes + count])
+            payload: bytes[Self.headerBytes..<Self.headerBytes + count],
+            fileBlockCount: number == 0 ? Int(field(UInt32.self, at: Self.headerBytes)) : 0)
     }
 }

@@ -63,6 +63,10 @@ extension LogDirectory {
             for path in DiskJournal.fileNames.map({ "\(self.journal.folder)/\($0)" }) {
                 if let contents = try JournalFile.read(path, self.fileSystem) { files.append((path, contents)) }
             }
+            // Both files have their first block before the second one has a generation, or either has a commit.
+            if files.contains(where: { $0.contents.generation > 1 || !$0.contents.commits.isEmpty }) {
+                try self.checkFirstJournalBlocks()
+            }
             files.sort { $0.contents.generation < $1.contents.generation }
             var segments: [JournalKey: Writes] = [:]
             for commit in files.flatMap(\.contents.commits) {
@@ -83,6 +87,16 @@ extension LogDirectory {
                 .corruptFile,
                 "cannot replay the journal: \((error as? LogError)?.message ?? "\(error)"). To start without its records, "
                     + "move \(self.journal.folder) out of log.dirs; replicas on other brokers then restore them")
+        }
+    }
+
+    /// Throws `corruptFile` if a file of the journal ends within its first block.
+    private func checkFirstJournalBlocks() throws(LogError) {
+        for name in DiskJournal.fileNames {
+            let path = "\(self.journal.folder)/\(name)"
+            let attributes = try LogError.storage { () throws(FileSystemError) in try self.fileSystem.attributes(path) }
+            guard let size = attributes?.size, Int(size) < JournalFile.blockBytes else { continue }
+            throw LogError(.corruptFile, "\(path) is cut short at byte \(size)")
         }
     }
 

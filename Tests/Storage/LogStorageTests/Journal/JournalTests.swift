@@ -239,6 +239,17 @@ struct JournalTests {
         #expect(error?.message.contains("apus-journal/0 is damaged at byte 0") == true)
     }
 
+    @Test("A file that was cut short refuses the replay", arguments: [0, 100, 4096, 9000, 12288] as [Int64])
+    func cutShort(size: Int64) throws {
+        let world = try JournaledLogs()
+        for _ in 0..<5 { try world.write() }
+        let file = try world.disk.open("\(JournaledLogs.journal)/0", .readWrite)
+        try file.truncate(to: size)
+        try file.synchronize()
+        let error = #expect(throws: LogError.self) { try world.losePower(seed: 1) }
+        #expect(error?.message.contains("apus-journal/0 is cut short at byte \(size).") == true)
+    }
+
     @Test("A journal that release 0.4.0 has run beside is not replayed, and the next one is")
     func overtaken() throws {
         let world = try JournaledLogs()
