@@ -74,12 +74,9 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         self.configuration = TieringConfiguration(services.configuration.layers)
         self.uploads = UploadAdmission(loop: loop, bytesMax: services.configuration.memory[.uploads])
         self.cleaner = RemoteCleaner(layers: services.configuration.layers)
-        // The objects of a topic that the metadata lacks may be its only copy, so they expire only on request.
-        let expiresStrays = services.configuration.isSet("apus.log.stray.delete.delay.ms")
         self.collector = TopicCollector(
             objects: self.objects, fence: self.fence, clock: loop.clock,
-            strayDelay: expiresStrays ? services.configuration.log.strayDeleteDelay : nil, log: services.log,
-            scope: self.lifetime)
+            strayDelay: services.configuration.storedStrayDeleteDelay, log: services.log, scope: self.lifetime)
     }
 
     /// The metadata that the replicas have applied.

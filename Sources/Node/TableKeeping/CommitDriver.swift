@@ -97,7 +97,7 @@ final class CommitDriver: Sendable {
         return TableContext(
             image: self.tier.image, now: self.tier.loop.now, time: self.tier.loop.clock.wall, location: location,
             deleteDelay: configuration.settings.interval("apus.table.delete.delay.ms"),
-            strayDelay: configuration.log.strayDeleteDelay, memoryBytes: self.memoryBytes)
+            strayDelay: configuration.storedStrayDeleteDelay, memoryBytes: self.memoryBytes)
     }
 
     private func run() {

@@ -11,6 +11,7 @@ struct BinnedTableTests {
         arguments: [true, false])
     func bin(comesBack: Bool) throws {
         let bench = try TableBench()
+        bench.context.strayDelay = nil
         let file = try bench.commit()
         let topic = try #require(bench.context.image.topic(id: bench.topic))
         let entry = BinEntry(of: topic, isCloud: false, offset: 0, time: 0, expiry: 0, user: "")

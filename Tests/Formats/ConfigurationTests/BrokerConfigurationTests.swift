@@ -20,6 +20,13 @@ struct BrokerConfigurationTests {
         client.port.note=9093
         """
 
+    @Test("stray topics and tables in the store expire only if a delay is set")
+    func storedStrays() throws {
+        #expect(try Self.load(Self.combined).storedStrayDeleteDelay == nil)
+        let expiring = try Self.load(Self.combined + "\napus.log.stray.delete.delay.ms=5")
+        #expect(expiring.storedStrayDeleteDelay == Interval.milliseconds(5))
+    }
+
     @Test("a combined node is parsed")
     func combinedNode() throws {
         let configuration = try Self.load(Self.combined)

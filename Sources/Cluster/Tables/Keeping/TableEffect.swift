@@ -58,8 +58,8 @@ package struct TableContext: Sendable {
     var location: TableLocation
     /// `apus.table.delete.delay.ms`
     var deleteDelay: Interval
-    /// `apus.log.stray.delete.delay.ms`; nil keeps the files of dropped tables.
-    var strayDelay: Interval?
+    /// `apus.log.stray.delete.delay.ms`; nil keeps a table whose topic the coordinator did not see leave.
+    package var strayDelay: Interval?
     /// The memory for the files of all tables.
     package var memoryBytes: Int
 

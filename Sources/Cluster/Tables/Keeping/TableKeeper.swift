@@ -464,7 +464,8 @@ struct TableKeeper: Sendable {
         } else {
             // A topic that this coordinator saw leave has had its time in the bin, so the delay counts as over.
             let since: Timestamp = self.hasSeenTopic && context.image.isUpgraded ? 0 : context.time
-            let kept = since == 0 ? "" : "; its files stay for apus.log.stray.delete.delay.ms"
+            let end = context.strayDelay == nil ? "until you delete its folder" : "for apus.log.stray.delete.delay.ms"
+            let kept = since == 0 ? "" : "; its files stay \(end)"
             self.effects.append(.inform(self.topic, "dropping the table of a deleted topic" + kept))
             let record = TableRecord(topic: self.topic, value: .dropped(since))
             self.perform(.append(record), as: .dropping(since), now: context.now)
@@ -474,7 +475,10 @@ struct TableKeeper: Sendable {
     /// The rest of the delay passes by the monotonic clock, which does not jump.
     private mutating func keepFiles(since time: Timestamp, _ context: TableContext) {
         let passed = max(context.time.rawValue.subtractingClamped(time.rawValue), 0)
-        let rest = context.strayDelay.map { Interval.milliseconds(max($0.milliseconds - passed, 0)) }
+        // The time 0 marks the table of a purged topic, which goes even if strays stay.
+        var delay: Interval? = context.strayDelay
+        if time == 0, delay == nil { delay = Interval.milliseconds(0) }
+        let rest = delay.map { Interval.milliseconds(max($0.milliseconds - passed, 0)) }
         self.phase = .dropped(until: rest.map { context.now + $0 } ?? Instant.distantFuture)
     }
 

@@ -30,3 +30,11 @@ package struct BrokerLogConfiguration: Hashable, Sendable {
         self.producerExpirationCheckInterval = settings.interval("producer.id.expiration.check.interval.ms")
     }
 }
+
+extension BrokerConfiguration {
+    /// How long the objects and the table of a topic that the metadata lacks are kept; nil keeps them forever.
+    /// They may be its only copy, so they expire only on request.
+    package var storedStrayDeleteDelay: Interval? {
+        self.isSet("apus.log.stray.delete.delay.ms") ? self.log.strayDeleteDelay : nil
+    }
+}

@@ -15,8 +15,8 @@ extension BrokerConfigs {
                 + "The active controller's value applies."),
         ConfigKey(
             "apus.log.stray.delete.delay.ms", .long, "604800000", valid: .atLeast(-1), .low,
-            "How long stray directories and tables are kept; -1 keeps them forever. "
-                + "Stray topics in the store expire only if it is set."),
+            "How long stray directories are kept; -1 keeps them forever. "
+                + "Stray topics and tables in the store expire only if it is set."),
         ConfigKey(
             "apus.log.scrub.interval.ms", .long, "604800000", valid: .atLeast(-1), .low,
             "The time in which a broker checks all its records once, also in the object store; -1 turns that off."),
