@@ -76,6 +76,8 @@ class FakeWorker(http.server.ThreadingHTTPServer):
         self.is_starting = False
         self.configs = {}
         self.traces = {}
+        # What the tasks of a connector still have of an earlier config.
+        self.stale = {}
         self.states = {}
         self.partition = {"table": "orders"}
         self.changes = []
@@ -160,6 +162,7 @@ class FakeWorker(http.server.ThreadingHTTPServer):
             case ["GET", "tasks", task, "status"]:
                 return 200, self.status(name)["tasks"][int(task)]
             case ["GET", "tasks"]:
+                config = config | self.stale.get(name, {})
                 return 200, [{"id": task, "config": config | {"copy": resolved(config.get("pin"))}} for task in self.task_ids(name)]
             case ["GET", "topics"]:
                 return 200, {name: {"topics": []}}

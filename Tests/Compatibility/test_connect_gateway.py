@@ -139,6 +139,9 @@ def test_only_readers_of_the_records_see_a_message_that_can_quote_them(cluster, 
     assert not is_quoted()
     grant("coupons" if topics["topics"] else "*")
     assert is_quoted()
+    if topics["topics"]:
+        gateway.worker.stale["db"] = {"topics": "salaries"}
+        assert not is_quoted(), "the task is that of a deleted namesake"
     gateway.api("DELETE", "acls", resource_type="TOPIC", principal="User:alice")
 
 

@@ -146,7 +146,8 @@ final class ConnectSession {
         let tasks: [JSONValue] = status["tasks"]?.array ?? []
         let hasOwnTrace = status["trace"] != nil || status["connector"]?["trace"] != nil
         guard hasOwnTrace || tasks.contains(where: { $0["trace"] != nil }) else { return status }
-        let secrets = try await self.secretsForMessages(of: name, connector: connector)
+        let failed: [Int64] = (tasks + [status]).filter { $0["trace"] != nil }.compactMap { $0["id"]?.integer }
+        let secrets = try await self.secretsForMessages(of: name, connector: connector, tasks: failed)
         return try await self.call.compute { () -> JSONValue in
             func shown(_ part: JSONValue) -> JSONValue {
                 guard let trace = part["trace"]?.string else { return part }
@@ -158,17 +159,37 @@ final class ConnectSession {
     }
 
     /// Nil if the caller must not see the messages of a connector, or if there is no such connector.
-    private func secretsForMessages(of name: String, connector: JSONValue? = nil) async throws -> ConnectorSecrets? {
+    ///
+    /// - Parameter tasks: those that have messages.
+    private func secretsForMessages(of name: String, connector: JSONValue? = nil, tasks: [Int64] = []) async throws
+        -> ConnectorSecrets?
+    {
         guard self.call.allows(.describeConfigs, on: .group, self.cluster.group) else { return nil }
         var connector = connector
         if connector == nil { connector = try await self.connector(named: name) }
-        guard let connector, self.mayReadRecords(of: connector) else { return nil }
+        guard let connector else { return nil }
+        let isSink: Bool = connector["type"]?.string == "sink"
+        guard self.mayReadRecords(of: connector["config"], isSink: isSink) else { return nil }
+        if isSink, !tasks.isEmpty {
+            guard try await self.mayReadRecords(ofTasks: tasks, ofSink: name) else { return nil }
+        }
         return try await self.secrets(of: connector["config"])
     }
 
-    private func mayReadRecords(of connector: JSONValue) -> Bool {
-        var topics: [String] = ConfigValue.entries(connector["config"]?["topics"]?.string)
-        let isSink = connector["type"]?.string == "sink"
+    /// A task and its trace can remain from an earlier config, or from a deleted connector of the same name.
+    private func mayReadRecords(ofTasks ids: [Int64], ofSink name: String) async throws -> Bool {
+        let response = try await self.send(ConnectRequest("GET", ConnectRequest.path(ofConnector: name) + "/tasks"))
+        let tasks: [JSONValue] = response.body.array ?? []
+        for id in ids {
+            // Without a config, its topics are unknown.
+            let task: JSONValue? = tasks.first(where: { $0["id"]?["task"]?.integer == id })
+            guard self.mayReadRecords(of: task?["config"], isSink: true) else { return false }
+        }
+        return true
+    }
+
+    private func mayReadRecords(of config: JSONValue?, isSink: Bool) -> Bool {
+        var topics: [String] = ConfigValue.entries(config?["topics"]?.string)
         if !isSink || topics.isEmpty {
             // Its topics are unknown. A user who may change a source could send its records anywhere.
             if !isSink, self.call.allows(.alterConfigs, on: .group, self.cluster.group) { return true }
