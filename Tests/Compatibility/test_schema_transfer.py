@@ -152,6 +152,15 @@ def test_nothing_is_imported_if_one_schema_differs(node, differing, reason):
     assert node.registry.code("GET", "/config/c") == 40408
 
 
+def test_the_id_of_a_permanently_deleted_schema_is_not_imported_unasked(node):
+    assert node.registry.register("a", ONE) == 1
+    node.registry.check(("DELETE /subjects/a", [1]), ("DELETE /subjects/a?permanent=true", [1]))
+    write(node, version("a", 1, 1, THREE))
+    assert "--reuse-ids" in node.shell.error("schemas import --execute")
+    assert versions(node) == []
+    assert imported(node, "--reuse-ids") == (1, 0)
+
+
 @pytest.mark.parametrize("context", ["", ":.eu:"])
 def test_no_id_is_handed_out_while_the_topic_has_ids_that_were_not_imported(node, context):
     write(node, version(f"{context}a", 1, 1, ONE))

@@ -30,6 +30,7 @@ enum SchemaTransfer {
             OptionDeclaration(
                 "--ca-file", value: "FILE", completion: .files, "The certificate authorities for that URL, as PEM."),
             .flag("--execute", "Import."),
+            .flag("--reuse-ids", "Also import ids that permanently deleted schemas may have had here."),
         ] + RouteCall.options, exclusive: [["--topic", "--from-url"]])
 
     static let exportDeclaration = CommandDeclaration(
@@ -52,7 +53,10 @@ enum SchemaTransfer {
             if log.highestIDs.isEmpty, log.configs.isEmpty, let omission = log.omissions.min() {
                 throw CommandFailure("topic '\(topic)' has no records of a schema registry. \(omission)")
             }
-            return (log, try await call.take(log, isDryRun: !parsed.has("--execute")))
+            let preview = try await call.take(log, isDryRun: true)
+            guard parsed.has("--execute") else { return (log, preview) }
+            if let reuse = self.refusal(ofReusing: preview.reusedIDs, parsed) { throw CommandFailure(reuse) }
+            return (log, try await call.take(log, isDryRun: false))
         }
         // The broker sees a preview in parts, and would miss the references between the parts.
         let faults = ImportFaults(of: log.documents.map { ($0.key, $0.version, $0.schema) }, after: Registry())
@@ -61,12 +65,7 @@ enum SchemaTransfer {
             for line in lines.prefix(Self.notesMax) { terminal.complain(line.printable) }
             if lines.count > Self.notesMax { terminal.complain("--json lists all \(lines.count) as '\(name)'.") }
         }
-        if let first = changes.reusedIDs.min() {
-            terminal.complain(
-                "\(AdminOutput.counted(Set(changes.reusedIDs).count, "id")) from \(first) on may have had other schemas here, which were "
-                    + "deleted permanently. Records that still have such an id are decoded with the imported schema. "
-                    + "Ids that an interrupted import has reserved are counted too.")
-        }
+        if let reuse = self.refusal(ofReusing: changes.reusedIDs, parsed) { terminal.complain(reuse) }
         let counts =
             "\(changes.versions) of \(AdminOutput.counted(log.versions.count, "version")) and \(changes.configs) of \(AdminOutput.counted(log.configs.count, "config"))"
         var members: [ExactJSON.Member] = [
@@ -83,6 +82,13 @@ enum SchemaTransfer {
         }
         SchemasCommand.finish(.object(members), summary, parsed, terminal)
         return 0
+    }
+
+    private static func refusal(ofReusing ids: [Int32], _ parsed: ParsedCommand) -> String? {
+        guard let first = ids.min(), !parsed.has("--reuse-ids") else { return nil }
+        let count: String = AdminOutput.counted(Set(ids).count, "id")
+        return "\(count) from \(first) on may have had schemas here that were deleted permanently, so their records "
+            + "would be misread. If there are none, or you repeat an interrupted import, add --reuse-ids"
     }
 
     private static func read(topic: String, _ admin: Admin) async throws -> ForeignLog {
