@@ -1,6 +1,8 @@
 """Runs the commands of `apus` against a cluster or a node."""
 
+import contextlib
 import json
+import os
 import subprocess
 
 from cluster import PATIENCE, wait_until
@@ -42,6 +44,21 @@ class Operator(Shell):
 
     def await_replicas(self, counts):
         wait_until(lambda: self.brokers("replicas") == counts, 20, f"the brokers have {counts} replicas", pause=0.2)
+
+
+def typed(shell, line, answer):
+    """The exit status, and what the command has shown on its terminal."""
+    keyboard, terminal = os.openpty()
+    os.write(keyboard, answer.encode())
+    status = subprocess.run([shell.program, *line.split(), *shell.options], stdin=terminal, stdout=terminal, stderr=terminal,
+                            timeout=120, check=False).returncode
+    os.close(terminal)
+    shown = b""
+    with contextlib.suppress(OSError):
+        while part := os.read(keyboard, 4096):
+            shown += part
+    os.close(keyboard)
+    return status, shown.decode()
 
 
 def command(node, *words, host="127.0.0.1", offset=0):

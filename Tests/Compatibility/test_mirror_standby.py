@@ -8,6 +8,7 @@ import struct
 
 import pytest
 from cluster import paused, wait_until
+from command_line import typed
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
 from live_copy import copy_live
@@ -79,6 +80,18 @@ def test_a_record_keeps_its_schema_through_a_failover(mirror):
 
     assert write(mirror.target, topic, REFUNDED) not in ids
     assert decoded(mirror.target, topic) == [{"paid_cents": 42}, {"refunded_euros": 42}]
+
+
+def test_on_a_terminal_a_failover_tells_of_split_transactions_and_asks(mirror):
+    topic = begin(mirror)
+    mirror.await_ends(topic)
+
+    status, shown = typed(mirror.target.shell, f"mirror failover {mirror.name}", "\n")
+    assert status == 1 and shown.index("only some of its partitions") < shown.index("Continue?"), shown
+    assert mirror.target.is_read_only(topic)
+
+    status, shown = typed(mirror.target.shell, f"mirror failover {mirror.name}", "y\n")
+    assert status == 0 and "Failed over 1 topic" in shown, shown
 
 
 def test_validation_comes_with_the_schemas(mirror):

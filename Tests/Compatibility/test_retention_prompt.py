@@ -1,13 +1,10 @@
 """On a terminal, a change of configs that can lose records says so, and asks."""
 
-import contextlib
-import os
-import subprocess
 import time
 
 import pytest
 from cluster import free_port
-from command_line import Shell
+from command_line import Shell, typed
 from records import produce
 from single_node import Node, serving
 
@@ -24,21 +21,6 @@ def shell(apus, tmp_path_factory):
             shell.run(f"topics create -t {name} {options}")
             produce({"bootstrap.servers": address}, name, [{"value": "x", "timestamp": now - days * 86_400_000} for days in (2, 2, 2, 0, 0)])
         yield shell
-
-
-def typed(shell, line, answer):
-    """The exit status, and what the command has shown on its terminal."""
-    keyboard, terminal = os.openpty()
-    os.write(keyboard, answer.encode())
-    status = subprocess.run([shell.program, *line.split(), *shell.options], stdin=terminal, stdout=terminal, stderr=terminal,
-                            timeout=120, check=False).returncode
-    os.close(terminal)
-    shown = b""
-    with contextlib.suppress(OSError):
-        while part := os.read(keyboard, 4096):
-            shown += part
-    os.close(keyboard)
-    return status, shown.decode()
 
 
 @pytest.mark.parametrize(("line", "loss"), [

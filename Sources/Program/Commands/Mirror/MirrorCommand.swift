@@ -133,6 +133,7 @@ enum MirrorCommand {
         options: [
             Self.patterns("--topics", "Only these topics. The mirror goes on for the others."),
             .flag("--dry-run", "Only tell what may be missing."),
+            RetentionPrompt.option,
         ])
 
     private static func turnOptions(source: String) -> [OptionDeclaration] {
@@ -330,12 +331,21 @@ enum MirrorCommand {
     }
 
     private static func failOver(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let json = try self.run(parsed) { call in
-            try await call.json(
-                "POST", self.path(parsed.operands[0]) + "/failover",
-                body: ["topics": self.patterns("--topics", parsed), "dry_run": self.choice("dry-run", parsed)])
+        if !parsed.has("--dry-run"), RetentionPrompt.asks(parsed) {
+            let preview = try self.requestFailover(parsed, dryRun: .boolean(true))
+            terminal.write(MirrorText.failover(preview))
+            try RetentionPrompt.ask(terminal)
         }
+        let json = try self.requestFailover(parsed, dryRun: self.choice("dry-run", parsed))
         APIView(json).print(or: MirrorText.failover(json), parsed, terminal)
         return 0
+    }
+
+    private static func requestFailover(_ parsed: ParsedCommand, dryRun: JSONValue) throws -> JSONValue {
+        try self.run(parsed) { call in
+            try await call.json(
+                "POST", self.path(parsed.operands[0]) + "/failover",
+                body: ["topics": self.patterns("--topics", parsed), "dry_run": dryRun])
+        }
     }
 }
