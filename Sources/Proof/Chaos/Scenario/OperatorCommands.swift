@@ -87,7 +87,8 @@ package struct OperatorCommands: Sendable {
         guard self.scenario.cluster.isSecured else { return [] }
         let entry = "--allow-principal User:guest --producer --topic \(Self.ownTopic)"
         return [
-            Change("users set guest --password guest-password", undo: "users delete guest --if-exists"),
+            // Its ACLs may exist already.
+            Change("users set guest --password guest-password --inherit", undo: "users delete guest --if-exists"),
             Change("acls add \(entry)", undo: "acls remove \(entry)"),
         ]
     }
