@@ -10,6 +10,8 @@ package struct TransactionDecision: Hashable, Sendable {
     package var clientVersion: Int16
     /// An unused producer id. If it is nil, the response may be `needsProducerID`.
     package var newProducerID: ProducerID?
+    /// Whether a topic of the open transaction is in the bin. An undelete aborts its records, so a commit is refused.
+    package var hasBinnedTopic = false
 
     package init(
         transactionalID: String, producer: TransactionalProducer, isCommit: Bool, clientVersion: Int16,
@@ -47,6 +49,7 @@ extension TransactionCoordinator {
         case .prepareCommit, .prepareAbort:
             return Self.answer(call, .refused(.concurrentTransactions))
         case .ongoing:
+            if request.isCommit, request.hasBinnedTopic { return Self.answer(call, .refused(.transactionAbortable)) }
             let ended = known.ending(request.isCommit ? .prepareCommit : .prepareAbort, version: 0, at: context.time)
             return self.decided(call, request.transactionalID, ended, context)
         case .completeCommit where request.isCommit, .completeAbort where !request.isCommit:
@@ -66,7 +69,8 @@ extension TransactionCoordinator {
         if known.producerID != given.id, !isRetry { return Self.answer(call, .refused(.invalidProducerIDMapping)) }
         if known.epoch != given.epoch, !isRetry { return Self.answer(call, .refused(.producerFenced)) }
         switch known.state {
-        case .ongoing: break
+        case .ongoing:
+            if request.isCommit, request.hasBinnedTopic { return Self.answer(call, .refused(.transactionAbortable)) }
         case .completeCommit where isRetry && request.isCommit, .completeAbort where isRetry && !request.isCommit:
             return self.repeatEnd(call, request, known)
         case .empty, .completeCommit, .completeAbort, .prepareCommit, .prepareAbort:

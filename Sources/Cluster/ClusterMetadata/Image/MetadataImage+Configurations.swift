@@ -23,7 +23,7 @@ extension MetadataImage {
         if resource.kind == .topic, key == MirrorTopic.key {
             self.decodedMirrorTopics[resource] = text.map(Decoded<MirrorTopic>.init(hexadecimal:))
         } else if resource.kind == .topic, key == BinEntry.key, let id = BinEntry.topicID(ofResource: resource.name) {
-            self.bin[id] = text.flatMap(BinEntry.init(hexadecimal:))
+            self.setBinEntry(text.flatMap(BinEntry.init(hexadecimal:)), of: id)
         } else if resource == MirrorLink.resource {
             let prefix = MirrorLink.extendedPrefix
             let digits: String? = text.map { $0.hasPrefix(prefix) ? String($0.dropFirst(prefix.count)) : $0 }

@@ -34,6 +34,8 @@ package struct MetadataImage: Equatable, Sendable {
     package internal(set) var term: QuorumTerm?
     package internal(set) var registryMark: RegistryMark?
     package internal(set) var bin = PersistentDictionary<TopicID, BinEntry>()
+    /// When the deleted topics in `bin` entered it, by name. Contains no empty values.
+    var deletionTimes = PersistentDictionary<String, [TopicID: Timestamp]>()
     /// By `MirrorLink.key`.
     var decodedMirrorLinks: [String: Decoded<MirrorLink>] = [:]
     var decodedMirrorTopics = PersistentDictionary<ConfigResource, Decoded<MirrorTopic>>()

@@ -10,7 +10,7 @@ enum TransactionAPIs {
         let partitions = AddPartitionsToTxnHandler(services: services, transactions: transactions)
         let offsets = AddOffsetsToTxnHandler(
             services: services, topicCreation: topicCreation, transactions: transactions)
-        let end = EndTxnHandler(transactions: transactions)
+        let end = EndTxnHandler(services: services, transactions: transactions)
         let markers = WriteTxnMarkersHandler(services: services, writer: transactions.writer)
         let producers = DescribeProducersHandler(replicas: replicas)
         let description = DescribeTransactionsHandler(transactions: transactions)

@@ -158,9 +158,10 @@ struct AddOffsetsToTxnHandler: Sendable {
 
 /// EndTxn, key 26, versions 0-5: commits or aborts a transaction.
 ///
-/// Version 2: PRODUCER_FENCED. 3: flexible. 4: TRANSACTION_ABORTABLE, which is never returned. 5: the response has the
-/// next producer epoch (KIP-890).
+/// Version 2: PRODUCER_FENCED. 3: flexible. 4: TRANSACTION_ABORTABLE in place of INVALID_TXN_STATE, for a commit with
+/// a topic in the bin. 5: the response has the next producer epoch (KIP-890).
 struct EndTxnHandler: Sendable {
+    let services: CoordinatorServices
     let transactions: TransactionService
 
     func handle(_ request: Request) throws {
@@ -171,17 +172,24 @@ struct EndTxnHandler: Sendable {
         }
         let version: Int16 = request.apiVersion >= 5 ? 2 : 0
         self.transactions.run(message.transactionalId) { machine, call, context, newProducerID in
-            machine.endTransaction(
-                call,
-                TransactionDecision(
-                    transactionalID: message.transactionalId,
-                    producer: TransactionalProducer(id: message.producerId, epoch: message.producerEpoch),
-                    isCommit: message.committed, clientVersion: version, newProducerID: newProducerID), context)
+            var decision = TransactionDecision(
+                transactionalID: message.transactionalId,
+                producer: TransactionalProducer(id: message.producerId, epoch: message.producerEpoch),
+                isCommit: message.committed, clientVersion: version, newProducerID: newProducerID)
+            if let known = machine[message.transactionalId] {
+                let image = self.services.metadata.current.image
+                decision.hasBinnedTopic = known.partitions.contains { partition in
+                    image.isBinned(name: partition.topic, usedSince: known.startedAt)
+                }
+            }
+            return machine.endTransaction(call, decision, context)
         } reply: { reply in
             var response = EndTxnResponse()
             if case .answer(.producer(let producer)) = reply {
                 response.producerId = producer.id
                 response.producerEpoch = producer.epoch
+            } else if reply.refusal == ErrorCode.transactionAbortable, request.apiVersion < 4 {
+                response.errorCode = .invalidTxnState
             } else {
                 response.errorCode = (reply.refusal ?? .unknownServerError).knownToProducer(request.apiVersion >= 2)
             }

@@ -96,7 +96,7 @@ struct BinScenarios {
             try producer.write(to: events)
             try s.deleteTopic(of: events)
             try s.pass(.seconds(1))
-            if endsInBin { try producer.commit() }
+            if endsInBin { try producer.end(isCommit: false, expecting: .noError) }
             try s.pass(.seconds(1))
             try s.changeBin(.restore, of: events)
             try self.waitForEnd(1, of: events, s)
@@ -106,6 +106,27 @@ struct BinScenarios {
             // The record and its marker.
             #expect(try s.lastStableOffset(of: events) == 2)
             try producer.write(to: events)
+        }
+    }
+
+    @Test(
+        "A transaction cannot commit while one of its topics is in the bin, but a later one can use a namesake",
+        arguments: [true, false], [true, false])
+    func refusedCommit(isModern: Bool, hasNamesake: Bool) throws {
+        try Scenario.run(.brokers(3)) { s in
+            let events = try s.topic("events", on: [1, 2, 3])
+            let producer = try s.transactionalProducer(on: [1, 2, 3], isModern: isModern)
+            let other = try s.topic("other", on: [1, 2, 3])
+            try producer.write(to: other)
+            try producer.write(to: events)
+            try s.deleteTopic(of: events)
+            if hasNamesake { _ = try s.topic("events", on: [1, 2, 3]) }
+            try s.pass(.seconds(1))
+            try producer.end(isCommit: true, expecting: .transactionAbortable)
+            try producer.end(isCommit: false, expecting: .noError)
+            // An older producer would continue the sequence numbers of the deleted topic.
+            try producer.write(to: hasNamesake && isModern ? events : other)
+            try producer.commit()
         }
     }
 

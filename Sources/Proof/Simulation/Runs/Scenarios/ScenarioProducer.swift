@@ -55,15 +55,19 @@ package final class ScenarioProducer {
     }
 
     /// Commits the open transaction. Its markers may be written later.
-    package func commit() throws(Violation) {
+    package func commit() throws(Violation) { try self.end(isCommit: true, expecting: .noError) }
+
+    /// Asks to end the open transaction until the coordinator responds with `expected`.
+    package func end(isCommit: Bool, expecting expected: ErrorCode) throws(Violation) {
         var request = EndTxnRequest()
-        (request.transactionalId, request.committed) = (Self.id, true)
+        (request.transactionalId, request.committed) = (Self.id, isCommit)
         (request.producerId, request.producerEpoch) = self.producer
         try self.ask(request, newest: self.isModern ? 5 : 4) { response in
             if self.isModern, response.errorCode == .noError {
                 (self.producer, self.sequences) = ((response.producerId, response.producerEpoch), [:])
             }
-            return response.errorCode
+            if response.errorCode == expected { return ErrorCode.noError }
+            return response.errorCode == .noError ? ErrorCode.invalidTxnState : response.errorCode
         }
     }
 
