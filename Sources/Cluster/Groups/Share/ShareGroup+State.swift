@@ -26,7 +26,7 @@ extension ShareGroup {
             operation.waiter?.succeed(&turn)
             return
         }
-        if self.isEmpty, topics.all.allSatisfy(image.isBinned) {
+        if self.isEmpty, topics.all.isEmpty {
             turn.records += self.tombstones
             operation.waiter?.succeed(&turn)
         } else {
@@ -124,7 +124,7 @@ extension ShareGroup {
         _ turn: inout Turn
     ) throws(GroupRefusal) {
         try self.checkIsEmpty()
-        let topics = self.topics.all.filter { image.topics[$0] != nil }
+        let topics = self.topics.all.filter { image.keptName(of: $0) != nil }
         guard !topics.isEmpty else {
             turn.records += self.tombstones
             return waiter.succeed(&turn)
@@ -135,10 +135,14 @@ extension ShareGroup {
 
     /// Deletes all partitions of the topics, because the log does not say which of them a failed deletion has left.
     private static func deletion(of topics: Set<TopicID>, _ image: MetadataImage) -> ShareStateChange.Action {
-        .delete(
-            topics.sorted().compactMap { image.topic(id: $0) }.flatMap { topic in
-                topic.partitionIndexes.map { TopicIDPartition(topicID: topic.id, partition: $0) }
-            })
+        var partitions: [TopicIDPartition] = []
+        for id in topics.sorted() {
+            let count: Int = image.topic(id: id)?.partitions.count ?? image.bin[id]?.partitionCount ?? 0
+            for index in 0..<count {
+                partitions.append(TopicIDPartition(topicID: id, partition: PartitionIndex(Int32(index))))
+            }
+        }
+        return .delete(partitions)
     }
 
     private func checkIsEmpty() throws(GroupRefusal) {

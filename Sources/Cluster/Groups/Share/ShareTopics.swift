@@ -34,10 +34,11 @@ struct ShareTopics: Equatable, Sendable {
         var value = Value()
         value.initializingTopics = Self.stored(self.initializing, image)
         value.initializedTopics = Self.stored(self.initialized, image)
-        value.deletingTopics = self.deleting.sorted().compactMap { image.topic(id: $0) }.map { topic in
+        value.deletingTopics = self.deleting.sorted().compactMap { id -> Value.TopicInfo? in
+            guard let name = image.keptName(of: id) else { return nil }
             var stored = Value.TopicInfo()
-            stored.topicId = topic.id
-            stored.topicName = topic.name
+            stored.topicId = id
+            stored.topicName = name
             return stored
         }
         return value

@@ -86,6 +86,7 @@ package struct ShareCoordinator: CoordinatorMachine {
             return ShareAnswer(
                 .invalidRequest, "the group id must not be empty, and the partition must not be negative")
         }
+        if operation == .delete, self.image.isBinned(key.partition.topicID) { return nil }
         guard let partition = self.image.partition(key.partition) else {
             return ShareAnswer(.unknownTopicOrPartition, "the share coordinator does not know the partition")
         }

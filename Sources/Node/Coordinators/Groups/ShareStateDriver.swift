@@ -53,8 +53,8 @@ struct ShareStateDriver: Sendable {
         for (place, step) in steps.enumerated() {
             let key = SharePartitionKey(group: ExactText(change.group.text), partition: step.partition)
             self.client.send(step.operation, key, step.argument, patience: Self.patience, while: isWanted) { answer in
-                // A topic that was deleted meanwhile needs no state, and must not fail the other topics.
-                let exists = self.metadata.current.image.topics[key.partition.topicID] != nil
+                // A topic that was erased meanwhile needs no state, and must not fail the other topics.
+                let exists = self.metadata.current.image.keptName(of: key.partition.topicID) != nil
                 answers.add(exists ? answer : ShareAnswer(), at: place)
             }
         }

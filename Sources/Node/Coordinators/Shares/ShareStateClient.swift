@@ -61,7 +61,8 @@ package final class ShareStateClient: Sendable {
     private func send(_ operation: ShareOperation, _ item: ShareStateItem, until deadline: Instant, pause: Interval) {
         guard item.isWanted() else { return item.completion(ShareAnswer(.requestTimedOut, "the request is overdue")) }
         let image = self.services.metadata.current.image
-        guard image.partition(item.key.partition) != nil else {
+        let deletesInBin = operation == .delete && image.isBinned(item.key.partition.topicID)
+        guard deletesInBin || image.partition(item.key.partition) != nil else {
             return item.completion(ShareAnswer(.unknownTopicOrPartition, "the partition does not exist"))
         }
         let attempt = ShareStateItem(key: item.key, argument: item.argument, isWanted: item.isWanted) { answer in

@@ -78,6 +78,22 @@ import Testing
         try node.repeating { try node.queueOffsets().first?.first == 1 }
     }
 
+    @Test("A group that is deleted while its topic is in the bin leaves no position")
+    func deletedInBin() throws {
+        let node = try self.serving()
+        defer { node.kill() }
+        for value in ["done", "waiting"] { try node.produce(value, to: "events") }
+        try node.repeating { try node.alterQueue(to: 1) == [.noError, .noError] }
+        let id = try AccessCase.topicID(node)
+        #expect(try node.deleteTopic("events") == .noError)
+        _ = node.machine.run(for: .seconds(5)) { false }
+        let deletion = made(DeleteGroupsRequest()) { $0.groupsNames = ["queue"] }
+        #expect(try node.ask(deletion).results.map(\.errorCode) == [.noError])
+        #expect(try node.alter(resourceType: 66, "events", id.description, to: "restore") == .noError)
+        _ = node.machine.run(for: .seconds(5)) { false }
+        #expect(try node.queueOffsets(of: [0]) == [[-1, -1]])
+    }
+
     @Test("Records that a new partition gets before any member sees it are not skipped")
     func addedPartition() throws {
         let node = try self.serving()
