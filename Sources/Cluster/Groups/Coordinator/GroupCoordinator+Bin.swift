@@ -60,6 +60,21 @@ extension GroupCoordinator {
         return Self.record(group, BinEntry.resource(of: value.topicId).name, partition.index, value)
     }
 
+    /// The records that save what `commits` for a namesake would replace, because the cleanup has not moved it yet.
+    func recordsForBin(replacedBy commits: [GroupRecord]) -> [GroupRecord] {
+        guard !self.environment.topics.image.bin.isEmpty else { return [] }
+        return commits.compactMap { record -> GroupRecord? in
+            guard case .offset(let key, _, _) = record, let topic = self.topics.number(of: key.topic) else {
+                return nil
+            }
+            let partition = GroupOffsets.Partition(topic: topic, index: key.partition)
+            guard let committed = self.groups[GroupID(key.group)]?.offsets[partition],
+                self.isOfDeletedTopic(committed, self.cleanup.deletion(of: key.topic))
+            else { return nil }
+            return self.recordForBin(partition, of: GroupID(key.group))
+        }
+    }
+
     /// Gives some offsets of topics that have come back to their groups, and deletes those of purged topics.
     func recordsOfTopicsThatLeftBin() -> [GroupRecord] {
         let image = self.environment.topics.image

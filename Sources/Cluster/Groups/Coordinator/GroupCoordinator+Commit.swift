@@ -125,7 +125,7 @@ extension GroupCoordinator {
     // MARK: - TxnOffsetCommit
 
     /// TxnOffsetCommit, versions 0-6. The offsets are pending until the producer's transaction is committed.
-    func commitOffsets(
+    mutating func commitOffsets(
         _ request: TxnOffsetCommitRequest, _ caller: GroupCaller, _ turn: inout Turn
     ) -> TxnOffsetCommitResponse {
         var response = TxnOffsetCommitResponse()
@@ -163,6 +163,11 @@ extension GroupCoordinator {
                     answer.partitions.append(result)
                 }
                 response.topics.append(answer)
+            }
+            // A transaction's batch cannot save offsets for the bin, so the client retries after the cleanup.
+            guard self.recordsForBin(replacedBy: records).isEmpty else {
+                self.cleanup.forgetMissingTopics()
+                throw GroupRefusal(.coordinatorLoadInProgress)
             }
             turn.records = records
         } catch {

@@ -73,6 +73,8 @@ extension GroupCoordinator {
                 turn.records.append(.offset(Self.key(id.text, topic.name, partition.partition), value, nil))
             }
         }
+        let saved = self.recordsForBin(replacedBy: turn.records)
+        turn.records.insert(contentsOf: saved, at: 0)
         self.owedStarts.deadline =
             self.owedStarts.partitions.isEmpty ? .distantFuture : turn.context.now + Self.startsPause
     }

@@ -59,6 +59,8 @@ package struct GroupCoordinator: CoordinatorMachine {
         case .commitOffsets(let request):
             let response = self.commitOffsets(request, caller, &turn)
             if !turn.records.isEmpty { self.refreshSession(after: request, &turn) }
+            let saved = self.recordsForBin(replacedBy: turn.records)
+            turn.records.insert(contentsOf: saved, at: 0)
             turn.answer(call, .commitOffsets(response))
             return self.finish(turn, isAtomic: false)
         case .commitTransactionOffsets(let request):

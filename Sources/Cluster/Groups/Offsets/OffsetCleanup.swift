@@ -50,6 +50,9 @@ struct OffsetCleanup: Equatable, Sendable {
         for name in topics { self.next.deletedTopics[name] = endOffset }
     }
 
+    /// The end of the log when a topic with this name was deleted; nil unless its offsets are still to be deleted.
+    func deletion(of name: String) -> Offset? { self.next.deletedTopics[name] ?? self.current?.deletedTopics[name] }
+
     /// Schedules the deletion of the offsets of all topics that do not exist.
     mutating func forgetMissingTopics() { self.next.visitsAllTopics = true }
 
