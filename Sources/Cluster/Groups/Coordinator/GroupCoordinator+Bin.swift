@@ -11,7 +11,7 @@ struct BinnedOffsets: Sendable {
         let partition: PartitionIndex
     }
 
-    fileprivate var topics: [TopicID: [Key: OffsetCommitValue]] = [:]
+    private(set) var topics: [TopicID: [Key: OffsetCommitValue]] = [:]
 
     /// Returns false if the record is about a real topic.
     mutating func apply(_ key: OffsetCommitKey, _ value: OffsetCommitValue?) -> Bool {

@@ -185,13 +185,13 @@ extension GroupCoordinator {
     mutating func apply(
         _ key: OffsetCommitKey, _ value: OffsetCommitValue?, _ producer: TransactionalProducer?, at offset: Offset
     ) {
-        if self.binned.apply(key, value) { return }
         let id = GroupID(key.group)
         if !self.owedStarts.partitions.isEmpty, producer == nil,
-            let topic = self.environment.topics.image.topicIDs[key.topic]
+            let topic = BinEntry.topicID(ofResource: key.topic) ?? self.environment.topics.image.topicIDs[key.topic]
         {
             self.owedStarts.remove(TopicIDPartition(topicID: topic, partition: key.partition), of: id)
         }
+        if self.binned.apply(key, value) { return }
         guard let value else {
             guard let topic = self.topics.number(of: key.topic) else { return }
             self.groups[id]?.offsets.remove(GroupOffsets.Partition(topic: topic, index: key.partition))

@@ -57,7 +57,7 @@ extension GroupCoordinator {
     }
 
     /// False if the offset was committed for a deleted topic with the same name.
-    private func isOf(_ wanted: TopicID, _ offset: CommittedOffset) -> Bool {
+    func isOf(_ wanted: TopicID, _ offset: CommittedOffset) -> Bool {
         let stored = self.topics[offset.topicID]
         return stored == .zero || wanted == .zero || stored == wanted
     }

@@ -30,38 +30,55 @@ extension GroupCoordinator {
     ///   them, and a group that was active long after them is left alone: it has its offsets, or has begun later.
     mutating func oweStarts(for growths: [PartitionGrowth], recalledAt now: Timestamp?) {
         for growth in growths {
-            guard let topic = self.environment.topics.image.topics[growth.topic] else { continue }
-            let number = self.topics.number(of: topic.name)
-            for position in self.groups.positionRange {
-                guard let entry = self.groups[position: position], !RedriveGroup.matches(entry.id.text) else {
-                    continue
+            let binned = self.binned.topics[growth.topic, default: [:]]
+            for (id, commits) in self.readers(of: growth.topic) where !RedriveGroup.matches(id.text) {
+                if let now, (commits.max() ?? now) - growth.time > Self.metadataDelayMilliseconds { continue }
+                for index in growth.partitions {
+                    let partition = TopicIDPartition(topicID: growth.topic, partition: PartitionIndex(index))
+                    guard binned[BinnedOffsets.Key(group: id, partition: partition.partition)] == nil else { continue }
+                    self.owedStarts.partitions[id, default: []].insert(partition)
+                    self.owedStarts.deadline = Instant(nanoseconds: .min)
                 }
-                let offsets = number.map { entry.offsets.entries(of: $0) } ?? []
-                let lastCommit = offsets.filter { !self.isOfDeletedTopic($0, nil) }.map(\.commitTimestamp).max()
-                guard lastCommit != nil || entry.group.hasConsumers(of: topic.name) else { continue }
-                if let now, (lastCommit ?? now) - growth.time > Self.metadataDelayMilliseconds { continue }
-                self.owedStarts.partitions[entry.id, default: []].formUnion(
-                    growth.partitions.map { TopicIDPartition(topicID: topic.id, partition: PartitionIndex($0)) })
-                self.owedStarts.deadline = Instant(nanoseconds: .min)
             }
         }
     }
 
+    /// The groups that have members or offsets for a topic, also in the bin, each with the times of its commits.
+    private func readers(of topic: TopicID) -> [GroupID: [Timestamp]] {
+        guard let name = self.environment.topics.image.keptName(of: topic) else { return [:] }
+        let number = self.topics.number(of: name)
+        var readers: [GroupID: [Timestamp]] = [:]
+        for position in self.groups.positionRange {
+            guard let entry = self.groups[position: position] else { continue }
+            let offsets = number.map { entry.offsets.entries(of: $0) } ?? []
+            let commits: [Timestamp] = offsets.filter { self.isOf(topic, $0) }.map(\.commitTimestamp)
+            if !commits.isEmpty || entry.group.hasConsumers(of: name) { readers[entry.id] = commits }
+        }
+        for (key, value) in self.binned.topics[topic, default: [:]] {
+            readers[key.group, default: []].append(value.commitTimestamp)
+        }
+        return readers
+    }
+
     /// Commits offsets that are owed. They stay owed until their records are applied, so a refused append is repeated.
     mutating func commitOwedStarts(_ turn: inout Turn) {
+        let image = self.environment.topics.image
         for (id, partitions) in self.owedStarts.partitions.sorted(by: {
             ExactText($0.key.text) < ExactText($1.key.text)
         }) {
             for partition in partitions.sorted() where turn.records.count < Self.startsPerTick {
-                guard let entry = self.groups[id], let topic = self.environment.topics.image.topics[partition.topicID]
+                let topic = partition.topicID
+                // A group may have no other offsets than those in the bin.
+                guard let name = image.keptName(of: topic), self.groups[id] != nil || self.binned.topics[topic] != nil
                 else {
                     self.owedStarts.remove(partition, of: id)
                     continue
                 }
-                let own = self.topics.number(of: topic.name).map {
+                let entry = self.groups[id] ?? GroupEntry(id: id)
+                let own = self.topics.number(of: name).map {
                     GroupOffsets.Partition(topic: $0, index: partition.partition)
                 }
-                if let own, let committed = entry.offsets[own], !self.isOfDeletedTopic(committed, nil) {
+                if let own, let committed = entry.offsets[own], self.isOf(topic, committed) {
                     self.owedStarts.remove(partition, of: id)
                     continue
                 }
@@ -69,8 +86,9 @@ extension GroupCoordinator {
                 if let own, entry.offsets.hasPending(own) { continue }
                 var value = OffsetCommitValue()
                 value.commitTimestamp = turn.context.time
-                value.topicId = topic.id
-                turn.records.append(.offset(Self.key(id.text, topic.name, partition.partition), value, nil))
+                value.topicId = topic
+                let storedName = image.isBinned(topic) ? BinEntry.resource(of: topic).name : name
+                turn.records.append(.offset(Self.key(id.text, storedName, partition.partition), value, nil))
             }
         }
         let saved = self.recordsForBin(replacedBy: turn.records)

@@ -61,6 +61,23 @@ struct BinnedOffsetTests {
         #expect(try self.undelete(original) == [7, -1, -1])
     }
 
+    @Test(
+        "An added partition gets its start although the topic enters the bin before that is stored",
+        arguments: [false, true], [false, true])
+    func addedPartition(seesGrowthFirst: Bool, failsOver: Bool) throws {
+        try self.harness.createTopics(["t": 3])
+        let growth = PartitionGrowth(topic: self.id, partitions: 2..<3, time: GroupHarness.start)
+        let config = PartitionGrowth.resource.record(key: growth.key, value: growth.value)
+        var original = self.harness.image
+        try original.apply(.config(config), at: 99, epoch: 0)
+        if seesGrowthFirst { self.harness.publish(original) }
+        var image = try self.binned(hasNamesake: false)
+        try image.apply(.config(config), at: 102, epoch: 0)
+        self.harness.deleteTopic("t", id: self.id, leaving: image)
+        if failsOver { try self.harness.takeOver() }
+        #expect(try self.undelete(original) == [7, -1, 0])
+    }
+
     @Test("A transaction's commit for a namesake waits for the cleanup")
     func earlyTransaction() throws {
         let original = self.harness.image
