@@ -47,13 +47,19 @@ def test_a_deleted_topic_comes_back_with_its_configs_in_place_of_a_namesake(clus
     assert "--topic bin:" not in log(cluster)
 
 
-def test_what_a_mistyped_retention_has_removed_comes_back(cluster, admin, shell):
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_what_a_mistyped_retention_has_removed_comes_back(cluster, admin, shell, is_deleted):
     name = create(admin)
     produce(cluster.settings(), name, [b"deleted", b"a", b"b"], batched=False)
     shell.run(f"topics delete-records -t {name} --before-offset 1")
     set_config(admin, name, retention_ms="1")
     wait_until(lambda: offset(cluster, name, EARLIEST).offset == 3, 20, "clients see no records")
     assert [entry["cause"] for entry in await_entries(shell, name, 1)] == ["retention"]
+    if is_deleted:
+        shell.run(f"topics delete -t {name}")
+        wait_until(lambda: await_entries(shell, name, 1)[0]["cause"] == "deletion", 20, "the topic is in the bin")
+        shell.run(f"topics undelete -t {name}")
+        wait_until(lambda: await_entries(shell, name, 1)[0]["cause"] == "retention", 20, "the topic is back")
     shell.run(f"topics undelete -t {name}")
     wait_until(lambda: offset(cluster, name, EARLIEST).offset == 1, 20, "the records are back")
     assert shell.configs(f"-t {name}")["retention.ms"] == "-1"

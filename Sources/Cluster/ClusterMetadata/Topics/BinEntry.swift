@@ -29,6 +29,8 @@ package struct BinEntry: Hashable, Sendable {
     }
 
     package static let key = "entry"
+    /// Of a deleted topic: the entry of its lowered retention, which comes back with it.
+    package static let loweredKey = "lowered"
     package static let configPrefix = "config."
     package static let partitionPrefix = "partition."
     /// The key of `MetadataImage.undeletedEpoch`, which outlasts the entry.

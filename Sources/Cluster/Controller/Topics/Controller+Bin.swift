@@ -10,10 +10,14 @@ extension Controller {
 
     /// The only way to remove a topic. The entry comes first, so the records need not be written together.
     func remove(_ topic: TopicImage, in draft: inout RecordDraft, context: ControllerContext) {
+        let lowered: BinEntry? = draft.image.bin[topic.id]
         draft.purge(topic.id)
         if let entry = self.newEntry(of: topic, in: draft, context: context) {
             let resource = BinEntry.resource(of: topic.id)
             draft.store(entry)
+            if let lowered, lowered.retention != nil {
+                draft.set(BinEntry.loweredKey, to: lowered.hexadecimal, of: resource)
+            }
             for (key, value) in draft.image.configuration(of: .topic(topic.name)).sorted(by: { $0.key < $1.key }) {
                 draft.set(BinEntry.configPrefix + key, to: value, of: resource)
             }
@@ -26,7 +30,7 @@ extension Controller {
         draft.append(.removeTopic(record))
     }
 
-    /// Adds an entry for each topic whose retention the draft has lowered. One that has an entry keeps it.
+    /// Adds an entry for each topic whose retention the draft has lowered. An entry that exists is extended.
     ///
     /// - Parameter changed: the topics whose own configs have changed.
     func binLoweredRetention(of changed: [String] = [], in draft: inout RecordDraft, context: ControllerContext) {
@@ -35,10 +39,17 @@ extension Controller {
         for name in names where !InternalTopic.isInternal(name) && draft.image.bin.count < RecordDraft.binWeightMax {
             let former = before.overridden(by: self.image.configuration(of: .topic(name)))
             guard after.overridden(by: draft.image.configuration(of: .topic(name))).isShorter(than: former),
-                let topic = draft.image.topic(named: name), draft.image.bin[topic.id]?.isRestored != false,
+                let topic = draft.image.topic(named: name),
                 var entry = self.newEntry(of: topic, in: draft, context: context)
             else { continue }
             entry.retention = former
+            if let earlier = draft.image.bin[topic.id], !earlier.isRestored, let first = earlier.retention {
+                // The replicas have noted their former start under this offset.
+                entry.offset = earlier.offset
+                entry.time = earlier.time
+                entry.retention = first.extended(to: former)
+                entry.retention?.compacts = first.deletes ? former.compacts : first.compacts
+            }
             draft.store(entry)
         }
     }
@@ -144,7 +155,7 @@ extension Controller {
             brokers.formUnion(state.replicas)
         }
         draft.catchUp(partitions, with: brokers, since: entry.offset, policy: self.policy)
-        draft.purge(entry.topicID)
+        draft.purge(entry.topicID, leaving: stored[BinEntry.loweredKey])
         draft.set(BinEntry.undeletedEpochKey, to: "\(epoch.rawValue)", of: BinEntry.resource(of: entry.topicID))
     }
 }
@@ -195,11 +206,13 @@ extension RecordDraft {
     }
 
     /// The entry goes last, so that a new controller finds what is left of it.
-    fileprivate mutating func purge(_ id: TopicID) {
+    ///
+    /// - Parameter next: an encoded entry that takes its place.
+    fileprivate mutating func purge(_ id: TopicID, leaving next: String? = nil) {
         let resource = BinEntry.resource(of: id)
         let keys = self.image.configuration(of: resource).keys.sorted()
         for key in keys.filter({ $0 != BinEntry.key }) + keys.filter({ $0 == BinEntry.key }) {
-            self.set(key, to: nil, of: resource)
+            self.set(key, to: key == BinEntry.key ? next : nil, of: resource)
         }
     }
 

@@ -137,6 +137,35 @@ struct BinTests {
         #expect(test.image.defaultRetention?.milliseconds == 1000 && test.binnedNames == ["t"])
     }
 
+    @Test("A retention that is lowered again extends its entry, which keeps the first retention")
+    func loweredTwice() throws {
+        var test = try Self.cluster()
+        let id = try test.create(TestController.creatable("t", factor: 1))
+        _ = try test.setTopic("t", "retention.ms", "100")
+        let first = try #require(test.image.bin[id])
+        try test.tick(after: .seconds(86_000))
+        _ = try test.setTopic("t", "retention.ms", "1")
+        try test.tick(after: .seconds(86_000))
+        var expected = first
+        expected.expiry = Timestamp(first.expiry.rawValue + 86_000_000)
+        #expect(test.image.bin[id] == expected)
+    }
+
+    @Test("The entry of a lowered retention comes back with its deleted topic")
+    func loweredAndDeleted() throws {
+        var test = try Self.cluster()
+        let id = try test.create(TestController.creatable("t", factor: 1))
+        _ = try test.setTopic("t", "retention.ms", "1")
+        let lowered = try #require(test.image.bin[id])
+        var request = DeleteTopicsRequest()
+        request.topicNames = ["t"]
+        try test.run(version: 5) { $0.deleteTopics(request, context: $1) }
+        #expect(try test.ask(.restore, "t", id) == [.noError])
+        #expect(test.image.bin[id] == lowered)
+        #expect(try test.ask(.restore, "t", id) == [.noError])
+        #expect(test.image.configuration(of: .topic("t"))["retention.ms"] == "1000")
+    }
+
     @Test("Topics inherit the longest retention of all brokers, and a shorter default makes entries for those that do")
     func loweredDefault() throws {
         var test = try Self.cluster()
