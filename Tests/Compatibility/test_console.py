@@ -240,6 +240,12 @@ def test_a_topic_from_its_creation_to_its_deletion(site, console):
     expect(console.main.locator(".state > .icon").first).to_have_css("position", "static")
     console.forgive("404")
 
+    console.open("topics", tab="bin", search="life")
+    console.click("Undelete")
+    console.complete("Undeleted life")
+    console.open("topics", search="life")
+    expect(console.row("life")).to_be_visible()
+
 
 def test_the_curl_command_of_a_change_makes_it(site, console):
     console.open("access", tab="quotas")

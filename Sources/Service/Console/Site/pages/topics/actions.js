@@ -55,7 +55,7 @@ export function deleteTopic({ name, records, bytes: local, remote_bytes: remote 
   change({
     title: `Delete ${name}`,
     text: `This deletes all records of the topic${amount}, and the offsets that groups have committed for it. ` +
-      "While the topic is in the bin, `apus topics undelete` brings it back.",
+      "While the topic is in the bin, you can undelete it under Topics.",
     submit: "Delete topic",
     destructive: true,
     confirm: name,
@@ -64,6 +64,26 @@ export function deleteTopic({ name, records, bytes: local, remote_bytes: remote 
       go("topics");
       return `Deleted ${name}.`;
     },
+  });
+}
+
+/** @param {API.BinEntry} entry */
+export function undelete({ topic, topic_id, cause }) {
+  const isDeleted = cause === "deletion";
+  change({
+    title: `Undelete ${topic}`,
+    text: isDeleted
+      ? "This brings the topic back with its records, its configs and the offsets of its groups."
+      : "This sets the former retention, and brings back the records that were deleted since it was lowered.",
+    fields: isDeleted
+      ? [{ name: "replace", label: "Move a new topic with this name to the bin", type: "checkbox" }]
+      : [],
+    submit: "Undelete",
+    call: ({ replace }) => ({
+      ...post(`topics/${topic}/undelete`),
+      query: { topic_id, replace: replace || undefined },
+    }),
+    done: () => `Undeleted ${topic}.`,
   });
 }
 

@@ -2,12 +2,14 @@
 
 import { get } from "../../core/api.js";
 import { byteRate, bytes, count, duration, words } from "../../core/format.js";
-import { mayCreateTopics } from "../../core/rights.js";
+import { may, mayCreateTopics } from "../../core/rights.js";
 import { live } from "../../ui/live.js";
 import { allClear, empty } from "../../ui/states.js";
 import {
+  actionsColumn,
   choice,
   column,
+  listTab,
   minor,
   numberColumn,
   pagedTable,
@@ -16,8 +18,8 @@ import {
   toolbar,
   wideColumn,
 } from "../../ui/table.js";
-import { addButton, badge, heading, muted, status, topicLink } from "../../ui/widgets.js";
-import { createTopic } from "./actions.js";
+import { addButton, badge, heading, muted, relative, smallButton, status, tabs, topicLink } from "../../ui/widgets.js";
+import { createTopic, undelete } from "./actions.js";
 
 /** Figures that are older than this say so. */
 const FRESH_SECONDS = 15;
@@ -56,15 +58,27 @@ const columns = (rows) => [
 ];
 
 /** @param {View} view */
-export function topicsPage(view) {
+function binTab(view) {
+  const mayUndelete = may.onSomeTopic("DELETE") && mayCreateTopics();
+  /** @type {Columns<API.BinEntry>} */
+  const columns = [
+    wideColumn("Topic", ({ topic }) => topic),
+    column("Cause", ({ cause }) => cause === "deletion" ? "Deleted" : "Retention lowered"),
+    minor(column("Since", ({ since }) => relative(since))),
+    column("Erased", ({ until }) => relative(until)),
+    mayUndelete && actionsColumn((entry) => smallButton("Undelete", () => undelete(entry))),
+  ];
+  const none = () => empty("The bin is empty", "Deleted topics and lowered retentions can be undone here.");
+  return listTab(view, "deleted topics", () => get("bin"), columns, none, null, ({ topic }) => topic);
+}
+
+/** @param {View} view */
+function existingTab(view) {
   const none = () =>
     view.get("health")
       ? allClear("No topic has this problem")
       : empty("No topics yet", "Topics that you may describe appear here.");
   return [
-    heading("Topics", {
-      actions: mayCreateTopics() && addButton("Create topic", createTopic),
-    }),
     toolbar(
       searchField(view, "Filter topics"),
       choice(view, "health", "Health", [["", "Any health"], ["under_replicated", "Under-replicated"], [
@@ -78,5 +92,13 @@ export function topicsPage(view) {
       () => get("topics", pageQuery(view, "search", "sort", "order", "health", "internal")),
       (page) => pagedTable(view, "topics", page, columns(page.data), none()),
     ),
+  ];
+}
+
+/** @param {View} view */
+export function topicsPage(view) {
+  return [
+    heading("Topics", { actions: mayCreateTopics() && addButton("Create topic", createTopic) }),
+    tabs(view, "topics", {}, [["existing", "Existing", existingTab], ["bin", "Bin", binTab]]),
   ];
 }
