@@ -18,6 +18,8 @@ package final class SimulatedCluster {
     let environment: SimulatedEnvironment
     /// What findings are compared with.
     var disturbances = DisturbanceLog()
+    /// Whether a fault has set the clock of a node.
+    var hasClockJumped = false
     /// The log levels of the nodes' logs in the trace.
     let logLevels: LogLevels
     /// They get each line that a node logs.

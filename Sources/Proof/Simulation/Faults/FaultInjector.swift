@@ -101,6 +101,7 @@ package final class FaultInjector {
 
     private func moveClock(of id: NodeID, byMilliseconds milliseconds: Int64) {
         self.cluster.node(id).machine.clock.wallStart += milliseconds
+        self.cluster.hasClockJumped = true
         self.clockOffsets[id, default: 0] += milliseconds
     }
 

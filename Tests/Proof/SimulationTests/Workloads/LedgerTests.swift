@@ -46,6 +46,19 @@ struct LedgerTests {
         #expect(read(5) == nil && read(7) == .keptCommits)
     }
 
+    @Test("A group with offsets for a topic begins at the start of an added partition")
+    func addedPartition() {
+        func read(_ offset: Offset, isOwed: Bool) -> Invariant? {
+            self.invariant { () throws(Violation) in
+                var ledger = GroupLedger(group: "g")
+                try ledger.assigned([self.one], to: "a", in: 1)
+                try ledger.read(offset, of: self.one, in: 1, isAdded: true, isOwed: isOwed)
+            }
+        }
+        #expect(read(-1, isOwed: false) == nil && read(0, isOwed: false) == nil)
+        #expect(read(-1, isOwed: true) == .keptCommits && read(0, isOwed: true) == nil)
+    }
+
     @Test("What a new owner was told stays, and an older one commits no more")
     func ownerChange() {
         var ledger = GroupLedger(group: "g")

@@ -1,5 +1,7 @@
 import ApusCore
 import ClusterMetadata
+import NodeAssembly
+import Serving
 
 /// A consumer group, shared by its members.
 final class ConsumingGroup {
@@ -11,6 +13,8 @@ final class ConsumingGroup {
     private(set) var ledger: GroupLedger
     /// The latest assignment of each running member with the consumer protocol, by machine.
     var assignments: [String: [TopicPartition]] = [:]
+    /// For each topic with an acknowledged commit, the partitions that may have been added before the first.
+    private var addedBeforeCommit: [String: Set<TopicPartition>] = [:]
 
     private static let offsetsTopic = "__consumer_offsets"
 
@@ -43,6 +47,28 @@ final class ConsumingGroup {
     /// Notes that a member sends a commit.
     func commit(_ offset: Offset, of partition: TopicPartition, in generation: Int32) -> GroupLedger.Commit {
         self.ledger.commit(offset, of: partition, in: generation)
+    }
+
+    /// Notes that a commit for the topic was acknowledged.
+    func committed(to topic: String) {
+        if self.addedBeforeCommit[topic] == nil { self.addedBeforeCommit[topic] = self.context.addedPartitions }
+    }
+
+    /// Whether the partition was added after the group had offsets for its topic, and each running broker knows that.
+    func isOwedStart(of partition: TopicPartition) -> Bool {
+        guard self.context.addedPartitions.contains(partition), let earlier = self.addedBeforeCommit[partition.topic],
+            !earlier.contains(partition)
+        else { return false }
+        let brokers: [SimulatedNode] = self.context.cluster.running.filter { $0.shape.isBroker }
+        for broker in brokers {
+            guard let image = broker.node?.metadata.image, let id = image.topicIDs[partition.topic] else {
+                return false
+            }
+            let growths = PartitionGrowth.all(in: image.configuration(of: PartitionGrowth.resource))
+            let index: Int32 = partition.partition.rawValue
+            guard growths.contains(where: { $0.topic == id && $0.partitions.contains(index) }) else { return false }
+        }
+        return !brokers.isEmpty
     }
 
     /// Whether the coordinator's log has lost records of this group, after which generations and offsets can go back.

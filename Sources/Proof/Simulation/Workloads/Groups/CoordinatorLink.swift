@@ -116,6 +116,7 @@ final class CoordinatorLink: @unchecked Sendable {
         var request = OffsetFetchRequest()
         request.groups = [wanted]
         request.requireStable = true
+        let owed: [TopicPartition] = partitions.filter { self.group.isOwedStart(of: $0) }
         self.ask(request, newest: Self.offsetsVersion) { response in
             guard let group = response?.groups.first, group.errorCode == .noError else {
                 return completion(.failed(response?.groups.first?.errorCode))
@@ -125,8 +126,11 @@ final class CoordinatorLink: @unchecked Sendable {
                 for result in topic.partitions where result.errorCode == .noError {
                     let key = TopicPartition(topic: topic.name, partition: result.partitionIndex)
                     let isAdded = self.group.context.addedPartitions.contains(key)
+                    // A new coordinator compares the times of the growth and of the last commit.
+                    let isOwed = owed.contains(key) && !self.group.context.cluster.hasClockJumped
                     self.group.note { ledger throws(Violation) in
-                        try ledger.read(result.committedOffset, of: key, in: generation, isAdded: isAdded)
+                        try ledger.read(
+                            result.committedOffset, of: key, in: generation, isAdded: isAdded, isOwed: isOwed)
                     }
                     positions[key] = max(0, result.committedOffset)
                 }
@@ -167,6 +171,7 @@ final class CoordinatorLink: @unchecked Sendable {
                     self.group.note { ledger throws(Violation) in
                         try ledger.ended(commit, Self.outcome(of: result.errorCode))
                     }
+                    if result.errorCode == .noError { self.group.committed(to: topic.name) }
                     if result.errorCode != .noError { reply = .failed(result.errorCode) }
                 }
             }

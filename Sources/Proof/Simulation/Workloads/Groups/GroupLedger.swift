@@ -109,9 +109,15 @@ package struct GroupLedger {
     /// - Parameters:
     ///   - offset: the offset; -1 if none is committed.
     ///   - isAdded: whether the partition was added to its topic, so that the coordinator may have stored its start.
+    ///   - isOwed: whether the group had offsets for the topic at that time, so that it must not read -1.
     package mutating func read(
-        _ offset: Offset, of partition: TopicPartition, in generation: Int32, isAdded: Bool = false
+        _ offset: Offset, of partition: TopicPartition, in generation: Int32, isAdded: Bool = false,
+        isOwed: Bool = false
     ) throws(Violation) {
+        if isOwed, offset < 0 {
+            throw Violation(
+                .keptCommits, "\(self.group) has offsets for the topic, but none for the added \(partition)")
+        }
         // The response may be older than commits of later owners.
         guard generation == self.currentGeneration(of: partition) else { return }
         var standing = self.standings[partition] ?? Standing()
