@@ -119,6 +119,8 @@ struct BinScenarios {
             let other = try s.topic("other", on: [1, 2, 3])
             try producer.write(to: other)
             try producer.write(to: events)
+            // The clocks of the nodes differ a little.
+            try s.pass(.seconds(1))
             try s.deleteTopic(of: events)
             if hasNamesake { _ = try s.topic("events", on: [1, 2, 3]) }
             try s.pass(.seconds(1))
