@@ -28,6 +28,8 @@ final class RetentionCheck: Check {
 
     /// How long the records of a replica may stay after they have expired, when there are no faults.
     private static let graceMilliseconds: Int64 = 1000
+    /// A last write that is less far in the future is reached while the cluster heals.
+    private static let leadMillisecondsMax: Int64 = 60_000
 
     /// Adds itself to the checks of `watch`.
     init(_ topic: WorkloadTopic, watch: ClusterWatch) {
@@ -115,6 +117,8 @@ final class RetentionCheck: Check {
                 let leader = memory.metadata.partition(now.id).flatMap { $0.hasLeader ? $0.leader : nil }
                 let decider = self.isRemote ? leader ?? node.id : node.id
                 let time = self.time(on: decider)
+                // A segment also waits for the time of its last write, which may come from a clock that was far ahead.
+                guard self.latestTime - time < Self.leadMillisecondsMax else { continue }
                 let highWatermark = min(now.highWatermark, memory.replicas[decider]?[now.id]?.highWatermark ?? 0)
                 guard now.logStartOffset < now.logEndOffset, highWatermark == now.logEndOffset,
                     let newest = memory.committed[now.id]?.batch(at: now.logEndOffset - 1),
