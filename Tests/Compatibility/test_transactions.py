@@ -10,6 +10,7 @@ import confluent_kafka
 import pytest
 
 from cluster import Cluster, free_port, kafka_tool, wait_until
+from messages import Connection
 from records import read_texts
 from tools import needs_kafka
 from topics import new_topic
@@ -37,6 +38,27 @@ def test_commit_and_abort(cluster):
             producer.abort_transaction(60)
     wait_until(lambda: read_texts(cluster, topic) == {0: ["0", "2"], 1: ["0", "2"]}, 20, "what was committed is seen")
     assert read_texts(cluster, topic, "read_uncommitted") == {0: ["0", "1", "2", "3"], 1: ["0", "1", "2", "3"]}
+
+
+def test_a_producer_aborts_and_goes_on_after_one_of_its_topics_was_deleted(cluster, admin):
+    kept, deleted = new_topic(cluster, 1), new_topic(cluster, 1)
+    producer = make_producer(cluster, f"{kept}-a")
+    producer.begin_transaction()
+    for topic in kept, deleted:
+        producer.produce(topic, "half")
+    assert producer.flush(30) == 0
+    admin.delete_topics([deleted])[deleted].result(30)
+    for node in cluster.processes:
+        with Connection(cluster.port + node) as connection:
+            wait_until(lambda: connection.ask("Metadata", 12, Topics=[{"Name": deleted}])["Topics"][0]["ErrorCode"], 20, "it is gone")
+    with pytest.raises(confluent_kafka.KafkaException) as refusal:
+        producer.commit_transaction(30)
+    assert refusal.value.args[0].txn_requires_abort()
+    producer.abort_transaction(30)
+    producer.begin_transaction()
+    producer.produce(kept, "whole")
+    producer.commit_transaction(30)
+    wait_until(lambda: read_texts(cluster, kept) == {0: ["whole"]}, 20, "only the second transaction is seen")
 
 
 def test_open_transaction_hides_what_follows(cluster):

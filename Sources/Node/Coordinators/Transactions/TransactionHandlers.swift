@@ -158,8 +158,10 @@ struct AddOffsetsToTxnHandler: Sendable {
 
 /// EndTxn, key 26, versions 0-5: commits or aborts a transaction.
 ///
-/// Version 2: PRODUCER_FENCED. 3: flexible. 4: TRANSACTION_ABORTABLE in place of INVALID_TXN_STATE, for a commit with
-/// a topic in the bin. 5: the response has the next producer epoch (KIP-890).
+/// Version 2: PRODUCER_FENCED. 3: flexible. 4: TRANSACTION_ABORTABLE. 5: the response has the next producer epoch (KIP-890).
+///
+/// A commit with a topic in the bin gets TRANSACTION_ABORTABLE in all versions. librdkafka can abort after a code that it does
+/// not know, but not after INVALID_TXN_STATE.
 struct EndTxnHandler: Sendable {
     let services: CoordinatorServices
     let transactions: TransactionService
@@ -188,8 +190,6 @@ struct EndTxnHandler: Sendable {
             if case .answer(.producer(let producer)) = reply {
                 response.producerId = producer.id
                 response.producerEpoch = producer.epoch
-            } else if reply.refusal == ErrorCode.transactionAbortable, request.apiVersion < 4 {
-                response.errorCode = .invalidTxnState
             } else {
                 response.errorCode = (reply.refusal ?? .unknownServerError).knownToProducer(request.apiVersion >= 2)
             }
