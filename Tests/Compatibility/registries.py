@@ -85,7 +85,7 @@ def fresh(prefix="name"):
 
 def take(registry, versions, prefix=""):
     """Imports versions with their ids."""
-    return registry("POST", "/apus/v1/schemas/import", {"versions": [
+    return registry("POST", "/apus/v1/schemas/import", {"reuse_ids": True, "versions": [
         schema | {"subject": prefix + name, "version": number, "id": schema_id, "deleted": deleted}
         for name, number, schema_id, schema, deleted in versions]})
 

@@ -269,6 +269,8 @@ def test_an_import_names_ids_that_were_deleted_permanently(site):
         registry("DELETE", "/subjects/a-value", permanent=permanent)
 
     assert registry("POST", "/apus/v1/schemas/import", {"versions": [version], "dry_run": True})["reused_ids"] == [version["id"]]
+    assert registry.request("POST", "/apus/v1/schemas/import", {"versions": [version]})[0] == 409
+    assert registry("POST", "/apus/v1/schemas/import", {"versions": [version], "reuse_ids": True})["versions"] == 1
 
 
 def test_a_group_follows_the_source_backwards_until_it_commits_here(mirror):

@@ -69,7 +69,8 @@ extension RegistryCall {
     }
 
     /// Imports another registry. Returns how much of it is new or has changed, and the ids that may have had another schema.
-    package func take(_ log: ForeignLog, isDryRun: Bool) async throws -> (
+    /// If there are such ids, it imports nothing without `reusesIDs`.
+    package func take(_ log: ForeignLog, isDryRun: Bool, reusesIDs: Bool) async throws -> (
         versions: Int64, configs: Int64, reusedIDs: [Int32]
     ) {
         let requests = log.importRequests
@@ -82,8 +83,12 @@ extension RegistryCall {
             changes.configs += answer["configs"]?.integer ?? 0
             changes.reusedIDs += (answer["reused_ids"]?.elements ?? []).compactMap(\.int32)
         }
-        for request in requests where !isDryRun {
-            _ = try await self.json("POST", "/apus/v1/schemas/import", .object(request))
+        guard !isDryRun, reusesIDs || changes.reusedIDs.isEmpty else { return changes }
+        // The first part reserves the ids of the others.
+        let consent: [ExactJSON.Member] =
+            requests.count > 1 || !changes.reusedIDs.isEmpty ? [.init("reuse_ids", .boolean(true))] : []
+        for request in requests {
+            _ = try await self.json("POST", "/apus/v1/schemas/import", .object(request + consent))
         }
         return changes
     }

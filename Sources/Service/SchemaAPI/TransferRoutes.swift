@@ -167,6 +167,7 @@ struct TransferRoutes: Sendable {
                 default: [:],
                 "By context, such as a dot: new schemas get higher ids.")
             let isDryRun = r.field("dry_run", .bool, default: false)
+            let reusesIDs = r.field("reuse_ids", .bool, default: false, "Also take the ids in `reused_ids`.")
             r.authorize { call in try call.require(.alterConfigs, on: .cluster) }
             return r.returns(output) { call in
                 var foreign = ForeignLog()
@@ -182,6 +183,11 @@ struct TransferRoutes: Sendable {
                 }
                 let reused = imported.map { SchemaKey($0.version.id, in: $0.key.subject.context) }.filter {
                     registry[$0] == nil && $0.id <= registry.highestID(in: $0.context)
+                }
+                if let first = reused.first, !call[isDryRun], !call[reusesIDs] {
+                    throw APIError.conflict(
+                        "the id \(first.id) may have had a schema that was deleted permanently; if no record has it, set reuse_ids"
+                    )
                 }
                 let counts =
                     call[isDryRun]

@@ -53,11 +53,12 @@ enum SchemaTransfer {
             if log.highestIDs.isEmpty, log.configs.isEmpty, let omission = log.omissions.min() {
                 throw CommandFailure("topic '\(topic)' has no records of a schema registry. \(omission)")
             }
-            let preview = try await call.take(log, isDryRun: true)
-            guard parsed.has("--execute") else { return (log, preview) }
-            if let reuse = self.refusal(ofReusing: preview.reusedIDs, parsed) { throw CommandFailure(reuse) }
-            return (log, try await call.take(log, isDryRun: false))
+            return (
+                log, try await call.take(log, isDryRun: !parsed.has("--execute"), reusesIDs: parsed.has("--reuse-ids"))
+            )
         }
+        let reuse = self.refusal(ofReusing: changes.reusedIDs, parsed)
+        if let reuse, parsed.has("--execute") { throw CommandFailure(reuse) }
         // The broker sees a preview in parts, and would miss the references between the parts.
         let faults = ImportFaults(of: log.documents.map { ($0.key, $0.version, $0.schema) }, after: Registry())
         let notes = [("omitted", log.omissions.sorted()), ("invalid", faults.invalid), ("unusable", faults.unusable)]
@@ -65,7 +66,7 @@ enum SchemaTransfer {
             for line in lines.prefix(Self.notesMax) { terminal.complain(line.printable) }
             if lines.count > Self.notesMax { terminal.complain("--json lists all \(lines.count) as '\(name)'.") }
         }
-        if let reuse = self.refusal(ofReusing: changes.reusedIDs, parsed) { terminal.complain(reuse) }
+        if let reuse { terminal.complain(reuse) }
         let counts =
             "\(changes.versions) of \(AdminOutput.counted(log.versions.count, "version")) and \(changes.configs) of \(AdminOutput.counted(log.configs.count, "config"))"
         var members: [ExactJSON.Member] = [

@@ -58,7 +58,7 @@ struct SchemaCopy: Sendable {
             for (key, value) in log.records { hasher.combine([key, value]) }
             let hash = hasher.finalize()
             if hash != self.imported || isNew {
-                _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: kind == .dryRun)
+                _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: kind == .dryRun, reusesIDs: true)
             }
             self.imported = hash
             omissions = moves + log.omissions.map { Omission(.schema, "some", $0) }
@@ -109,7 +109,9 @@ struct SchemaCopy: Sendable {
         guard !documents.isEmpty else { return false }
         let ours = await clients.registry()
         let placed = Self.place(documents, in: ours).log
-        if !Self.has(placed, ours) { _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: false) }
+        if !Self.has(placed, ours) {
+            _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: false, reusesIDs: true)
+        }
         return true
     }
 
