@@ -58,7 +58,7 @@ def test_a_producer_aborts_and_goes_on_after_one_of_its_topics_was_deleted(clust
     producer.begin_transaction()
     producer.produce(kept, "whole")
     producer.commit_transaction(30)
-    wait_until(lambda: read_texts(cluster, kept) == {0: ["whole"]}, 20, "only the second transaction is seen")
+    wait_until(lambda: read_texts(cluster, kept, partitions=1) == {0: ["whole"]}, 20, "only the second transaction is seen")
 
 
 def test_open_transaction_hides_what_follows(cluster):
