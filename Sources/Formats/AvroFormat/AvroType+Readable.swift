@@ -57,14 +57,9 @@ extension AvroType {
         return .number(String(count))
     }
 
-    /// Whether the stored bytes of a decimal also read as a number in quotes.
-    func mayBeNumber(_ bytes: some Collection<UInt8>) -> Bool {
-        guard self.kind != .record, self.isReadable(.number("0")), bytes.contains(where: { $0 &- 0x30 < 10 }) else {
-            return false
-        }
-        let bare = bytes.filter { $0 != UInt8(ascii: ",") && $0 != UInt8(ascii: " ") }
-        return bare.allSatisfy { "0123456789+-.eE".utf8.contains($0) }
-            && Double(String(decoding: bare, as: UTF8.self)) != nil
+    /// Whether the stored bytes of a decimal are also plain text, such as a number in quotes, a price or Base64.
+    func mayBeText(_ bytes: some Collection<UInt8>) -> Bool {
+        self.kind != .record && self.isReadable(.number("0")) && bytes.allSatisfy { (0x20..<0x7F).contains($0) }
     }
 
     /// Refuses bytes that a decimal cannot have.
@@ -82,7 +77,7 @@ extension AvroType {
         }
     }
 
-    /// The refusal of bytes for which `mayBeNumber` holds.
+    /// The refusal of bytes for which `mayBeText` holds.
     func ambiguity(of bytes: [UInt8]) -> SchemaError {
         var stored = "a decimal"
         if case .decimal(let scale)? = self.logical {
@@ -93,7 +88,7 @@ extension AvroType {
         let text = String(decoding: bytes, as: UTF8.self).excerpt
         return SchemaError(
             .ambiguous,
-            "the string '\(text)' can mean that number, or the stored bytes of \(stored); "
+            "the string '\(text)' can mean what it says, or the stored bytes of \(stored); "
                 + "write the one that you mean as a number without quotes")
     }
 

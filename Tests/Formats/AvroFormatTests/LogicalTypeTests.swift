@@ -7,12 +7,12 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
 @Suite struct LogicalTypeTests {
     /// A type, a value in the standard JSON, and the readable value.
     static let values: [(String, String, String)] = [
-        (decimal(scale: 2), "'1a'", "126.41"),
+        (decimal(scale: 2), "'1á'", "127.69"),
         ("{'type':'fixed','name':'F','size':1,'logicalType':'decimal','precision':2}", "'ÿ'", "-1"),
         ("{'type':'bytes','logicalType':'big-decimal'}", #"'\u000412\u0002'"#, "1259.4"),
         (
             "{'type':'bytes','connect.name':'org.apache.kafka.connect.data.Decimal','connect.parameters':{'scale':'3'}}",
-            "'1a'", "12.641"
+            "'1á'", "12.769"
         ),
         (
             record("io.debezium.data.VariableScaleDecimal", "scale:'int'", "value:'bytes'"), "{'scale':2,'value':'12'}",
@@ -61,9 +61,9 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
     func refusesBytes() throws {
         let small = "{'type':'bytes','logicalType':'decimal','precision':2}"
         let parsed = try schema(small)
-        #expect(try parsed.encoded("'c'") == [99])
+        #expect(try parsed.encoded(#"'\u0000c'"#) == [0, 99])
         #expect(try parsed.encoded(#"'ÿÿ\u009d'"#) == [0xFF, 0xFF, 0x9D])
-        for text in ["d", #"\u009c"#, #"ÿ\u0000"#, "125.9x", String(repeating: "x", count: 200)] {
+        for text in [#"\u0000d"#, #"\u009c"#, #"ÿ\u0000"#, "125.9é", String(repeating: "é", count: 200)] {
             #expect(throws: invalidData) { try parsed.encoded("'\(text)'") }
         }
         #expect(try schema("[\(small),'string']").encoded("'d'") == [2, 2, 100])
@@ -71,8 +71,8 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
     }
 
     @Test(
-        "Refuses a number in quotes, whose characters are bytes too",
-        arguments: ["125.94", "7", "-1", "1,000.5", " 1e3"])
+        "Refuses a number in quotes and other plain text, whose characters are bytes too",
+        arguments: ["125.94", "7", "-1", "1,000.5", " 1e3", "$12.50", "B1vNHg==", "N/A"])
     func refusesQuotedNumbers(text: String) throws {
         let wide = "{'type':'bytes','logicalType':'decimal','precision':38,'scale':2}"
         let fixed = "{'type':'fixed','name':'F','size':\(text.utf8.count),'logicalType':'decimal','precision':2}"
@@ -91,7 +91,7 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
         let error = #expect(throws: ambiguous) { try parsed.encoded("{'paid':'125.94'}") }
         #expect(
             error?.message
-                == "at paid: the string '125.94' can mean that number, or the stored bytes of 540917103475.72; "
+                == "at paid: the string '125.94' can mean what it says, or the stored bytes of 540917103475.72; "
                 + "write the one that you mean as a number without quotes")
         #expect(try parsed.encoded("{'paid':540917103475.72}") == [12] + Array("125.94".utf8))
     }
