@@ -38,7 +38,7 @@ extension GroupRecord {
     {
         let group = ShareGroup(GroupID(id))
         var known = ShareTopics()
-        known.complete(.initialize(topics.flatMap(group.topics.missingStarts), stateEpoch: group.epoch))
+        known.complete(.initialize(topics.flatMap { group.topics.missingStarts(of: $0) }, stateEpoch: group.epoch))
         return [group.epochRecord(group.epoch, hash: group.metadataHash), group.topicsRecord(known.value(image))]
     }
 }

@@ -53,7 +53,7 @@ extension ShareGroup {
         let topics = Set(offsets.keys.map(\.topicID))
         try self.checkIsIdle(topics, operations, turn)
         // The other partitions get their state too. Otherwise they could later be taken for added ones.
-        let others = topics.compactMap { image.topic(id: $0) }.flatMap(self.topics.missingStarts)
+        let others = topics.compactMap { image.topic(id: $0) }.flatMap { self.topics.missingStarts(of: $0) }
         let starts = (offsets.map { .init($0.key, offset: $0.value) } + others.filter { offsets[$0.partition] == nil })
             .sorted { $0.partition < $1.partition }
         // A new state epoch fences a leader that still has the previous state.

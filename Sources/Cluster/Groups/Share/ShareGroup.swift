@@ -27,6 +27,8 @@ struct ShareGroup: Sendable {
     /// The revision of the topic catalog at which the epoch, the target and `topics` needed no change. Heartbeats skip
     /// these checks until the catalog or the group changes. Not stored in the log.
     var settledRevision: Int64?
+    /// The topic that each subscribed name had when the subscription began; zero if there was none. Not stored in the log.
+    var firstTopics: [String: TopicID] = [:]
     /// The ids of the members whose heartbeat is overdue. Not stored in the log.
     var overdue: Set<String> = []
 

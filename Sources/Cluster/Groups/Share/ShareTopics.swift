@@ -59,12 +59,14 @@ struct ShareTopics: Equatable, Sendable {
     ///
     /// All partitions that a topic has at one time are initialized together. Later ones were therefore added while the
     /// group was reading the topic. They begin at offset 0, because producers may use them before any member does.
-    func missingStarts(of topic: TopicImage) -> [ShareStateChange.Start] {
+    ///
+    /// - Parameter isNew: whether the topic was created while members subscribed to its name, so that the same holds for all.
+    func missingStarts(of topic: TopicImage, isNew: Bool = false) -> [ShareStateChange.Start] {
         let initialized = self.initialized[topic.id]
         guard initialized.count < topic.partitions.count else { return [] }
         let known = Set(initialized)
         return topic.partitionIndexes.filter { !known.contains($0) }.map { partition in
-            let isAdded = initialized.last.map { $0 < partition } ?? false
+            let isAdded = initialized.last.map { $0 < partition } ?? isNew
             return ShareStateChange.Start(
                 TopicIDPartition(topicID: topic.id, partition: partition), offset: isAdded ? 0 : -1)
         }

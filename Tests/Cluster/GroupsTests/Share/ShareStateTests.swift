@@ -22,6 +22,17 @@ struct ShareStateTests {
         #expect(try harness.share("a", epoch: 5) == .accepted("a", epoch: 6, assigned: [0, 1, 2, 3]))
     }
 
+    @Test("A topic that is created while a member subscribes to its name begins at offset 0")
+    func lateTopic() throws {
+        let harness = try Harness.sharing()
+        try harness.createTopics([:])
+        try harness.share("a", epoch: 0, topics: ["t"])
+        try harness.share("a", epoch: 2)
+        try harness.createTopics(["t": 2])
+        try harness.share("a", epoch: 2)
+        #expect(try harness.concludeChange() == Harness.initialize([0: 0, 1: 0], epoch: 3))
+    }
+
     @Test("An overdue initialization is repeated in a new epoch, and its late outcome is ignored")
     func overdue() throws {
         let harness = try Harness.sharing()
