@@ -337,3 +337,10 @@ def test_new_jobs_at_the_offsets_of_lost_ones_are_delivered(own_cluster):
     wait_until(lambda: leader(own_cluster, "jobs").leader_id == 1, 30, "the other replica leads")
     own_cluster.start(0)
     pass_through("efg")
+
+
+def test_the_lag_of_a_stopped_group_counts_added_partitions(cluster):
+    topic, group = queue(cluster, 1, 3)
+    shell(cluster).run(f"topics alter -t {topic} --partitions 2")
+    write(cluster, topic, "abcd", 2)
+    wait_until(lambda: offsets(cluster, group) == [(0, 5), (0, 2)], 20, "both partitions have a lag")

@@ -70,15 +70,20 @@ struct DescribeShareOffsetsHandler: Sendable {
                 let id = denial == nil ? image.topicIDs[topic.topicName] : nil
                 return Self.result(topic.topicName, id ?? .zero, partitions, denial ?? .noError)
             }
-            return self.read(results, of: group, areInitialized: false, image, completion: completion)
+            return self.read(results, of: group, initialized: nil, image, completion: completion)
         }
         self.calls.askAdmitted(request, of: group, .listSharePartitions(group)) { reply in
             switch reply {
             case .answer(.listSharePartitions(let partitions)):
-                let results = partitions.named(in: image).filter { request.mayList(.topic, $0.topic.name) }.map {
-                    Self.result($0.topic.name, $0.topic.id, $0.partitions, .noError)
+                let named = partitions.named(in: image).filter { request.mayList(.topic, $0.topic.name) }
+                var ends: [TopicID: PartitionIndex] = [:]
+                let results = named.map { topic, partitions in
+                    let last = partitions.max() ?? PartitionIndex(.max)
+                    ends[topic.id] = last
+                    return Self.result(
+                        topic.name, topic.id, partitions + topic.partitionIndexes.filter { $0 > last }, .noError)
                 }
-                self.read(results, of: group, areInitialized: true, image, completion: completion)
+                self.read(results, of: group, initialized: ends, image, completion: completion)
             case .answer: preconditionFailure("the response of the coordinator has another type")
             case .refused(let error): completion(Draft(group, error))
             }
@@ -104,8 +109,10 @@ struct DescribeShareOffsetsHandler: Sendable {
     }
 
     /// Fills in what the share coordinators have for those of the partitions that exist.
+    ///
+    /// - Parameter initialized: the last initialized partition of each topic, if known. The group begins later ones at 0.
     private func read(
-        _ topics: [TopicResult], of group: String, areInitialized: Bool, _ image: MetadataImage,
+        _ topics: [TopicResult], of group: String, initialized: [TopicID: PartitionIndex]?, _ image: MetadataImage,
         completion: @escaping @Sendable (Draft) -> Void
     ) {
         let places = topics.indices.flatMap { topic in
@@ -119,7 +126,10 @@ struct DescribeShareOffsetsHandler: Sendable {
             var draft = Draft(group)
             draft.result.topics = topics
             for ((topic, partition), answer) in zip(places, answers) {
-                var result = topics[topic].partitions[partition]
+                var (result, answer) = (topics[topic].partitions[partition], answer)
+                if let last = initialized?[topics[topic].topicId], result.partitionIndex > last {
+                    answer.state.startOffset = max(0, answer.state.startOffset)
+                }
                 if answer.error != .noError {
                     result.errorCode = answer.isRetriable ? .coordinatorNotAvailable : answer.error
                     result.errorMessage = "Cannot read the group's state: \(answer.message ?? "\(answer.error)")"
@@ -128,7 +138,7 @@ struct DescribeShareOffsetsHandler: Sendable {
                     result.leaderEpoch = answer.state.leaderEpoch
                     let name = TopicPartition(topic: topics[topic].topicName, partition: result.partitionIndex)
                     draft.states[name] = answer.state
-                } else if areInitialized, answer.state.stateEpoch <= 0 {
+                } else if initialized != nil, answer.state.stateEpoch <= 0 {
                     // Kafka has no error code for it, and its clients ignore the message.
                     result.errorMessage =
                         "Its state in \(InternalTopic.shares) is lost or just deleted. "
