@@ -51,7 +51,11 @@ enum BinCommands {
         let id = parsed.value("--topic-id")
         let entries = try ClientSession.administer(parsed) { try await $0.changeBin(action, topic: name, id: id) }
         let verb = action == .purge ? "Purged" : "Brought back"
-        let lines = entries.map { "\(verb) \($0.retention == nil ? "topic" : "the old records of topic") \(name).\n" }
+        var lines = entries.map { "\(verb) \($0.retention == nil ? "topic" : "the old records of topic") \(name).\n" }
+        if action == .replace { lines.append("A topic that had this name is in the bin now, with its records.\n") }
+        if action != .purge, entries.contains(where: { $0.retention != nil }) {
+            lines.append("Groups that have run meanwhile have skipped them; see 'apus groups reset-offsets'.\n")
+        }
         APIView(entries, as: BinRoutes.entry.list).print(or: lines.joined(), parsed, terminal)
         return 0
     }
