@@ -83,7 +83,7 @@ extension PartitionLog {
     }
 
     /// Whether an append of this size is flushed at once in its segment, so that the page cache serves only its readers.
-    /// The factor is a margin for the fixed cost of a direct write.
+    /// The threshold is twice the journal's limit, as a margin for the fixed cost of a direct write.
     package func gainsByBypass(byteCount: Int) -> Bool {
         self.configuration.isDurable && byteCount > 2 * DiskJournal.entryBytesMax
     }
