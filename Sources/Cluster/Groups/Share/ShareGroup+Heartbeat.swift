@@ -90,11 +90,9 @@ extension ShareGroup {
     ) -> Int32 {
         let image = catalog.image
         let subscribed = subscriptions.names.keys.compactMap { image.topic(named: $0) }.sorted { $0.id < $1.id }
-        let earlier = self.firstTopics.filter { self.subscriptions.names[$0.key] != nil }
-        self.firstTopics = [:]
-        for name in subscriptions.names.keys { self.firstTopics[name] = earlier[name] ?? image.topicIDs[name] ?? .zero }
         let missing = subscribed.flatMap { topic in
-            let isNew = self.firstTopics[topic.name] != topic.id && image.undeletedEpoch(of: topic.id) == nil
+            let isNew =
+                self.firstTopics[topic.name] ?? topic.id != topic.id && image.undeletedEpoch(of: topic.id) == nil
             return self.topics.missingStarts(of: topic, isNew: isNew)
         }
         let busy = operations.busyTopics(of: self.id, turn.context.now)

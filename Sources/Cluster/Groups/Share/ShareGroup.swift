@@ -28,7 +28,7 @@ struct ShareGroup: Sendable {
     /// these checks until the catalog or the group changes. Not stored in the log.
     var settledRevision: Int64?
     /// The topic that each subscribed name had when the subscription began; zero if there was none. Not stored in the log.
-    var firstTopics: [String: TopicID] = [:]
+    private(set) var firstTopics: [String: TopicID] = [:]
     /// The ids of the members whose heartbeat is overdue. Not stored in the log.
     var overdue: Set<String> = []
 
@@ -39,6 +39,14 @@ struct ShareGroup: Sendable {
     var isEmpty: Bool { self.members.isEmpty }
 
     var stateName: String { self.isEmpty ? "Empty" : "Stable" }
+
+    /// Brings `firstTopics` in line with the subscriptions.
+    mutating func noteSubscriptions(in image: MetadataImage) {
+        self.firstTopics = self.firstTopics.filter { self.subscriptions.names[$0.key] != nil }
+        for name in self.subscriptions.names.keys where self.firstTopics[name] == nil {
+            self.firstTopics[name] = image.topicIDs[name] ?? .zero
+        }
+    }
 
     /// The members in an order that does not depend on hashing.
     var sortedMembers: [ShareMember] { self.members.values.sorted { $0.id < $1.id } }

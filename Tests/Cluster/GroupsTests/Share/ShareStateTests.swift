@@ -22,12 +22,12 @@ struct ShareStateTests {
         #expect(try harness.share("a", epoch: 5) == .accepted("a", epoch: 6, assigned: [0, 1, 2, 3]))
     }
 
-    @Test("A topic that is created while a member subscribes to its name begins at offset 0")
-    func lateTopic() throws {
+    @Test("A topic that is created while a member subscribes to its name begins at offset 0", arguments: [true, false])
+    func lateTopic(failsOver: Bool) throws {
         let harness = try Harness.sharing()
         try harness.createTopics([:])
         try harness.share("a", epoch: 0, topics: ["t"])
-        try harness.share("a", epoch: 2)
+        if failsOver { try harness.replayShareGroup() }
         try harness.createTopics(["t": 2])
         try harness.share("a", epoch: 2)
         #expect(try harness.concludeChange() == Harness.initialize([0: 0, 1: 0], epoch: 3))
