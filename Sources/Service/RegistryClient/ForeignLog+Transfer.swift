@@ -84,11 +84,15 @@ extension RegistryCall {
             changes.reusedIDs += (answer["reused_ids"]?.elements ?? []).compactMap(\.int32)
         }
         guard !isDryRun, reusesIDs || changes.reusedIDs.isEmpty else { return changes }
-        // The first part reserves the ids of the others.
-        let consent: [ExactJSON.Member] =
-            requests.count > 1 || !changes.reusedIDs.isEmpty ? [.init("reuse_ids", .boolean(true))] : []
         for request in requests {
-            _ = try await self.json("POST", "/apus/v1/schemas/import", .object(request + consent))
+            do {
+                _ = try await self.json("POST", "/apus/v1/schemas/import", .object(request))
+            } catch let refusal as Refusal where refusal.status == 409 {
+                // The caller has accepted the ids that the preview named. The others look used because the first part has
+                // reserved them.
+                _ = try await self.json(
+                    "POST", "/apus/v1/schemas/import", .object(request + [.init("reuse_ids", .boolean(true))]))
+            }
         }
         return changes
     }

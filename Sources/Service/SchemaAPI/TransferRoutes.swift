@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import ClusterMetadata
 import ManagementAPI
 import SchemaCatalog
 import SchemaFormats
@@ -184,7 +185,9 @@ struct TransferRoutes: Sendable {
                 let reused = imported.map { SchemaKey($0.version.id, in: $0.key.subject.context) }.filter {
                     registry[$0] == nil && $0.id <= registry.highestID(in: $0.context)
                 }
-                if let first = reused.first, !call[isDryRun], !call[reusesIDs] {
+                if let first = reused.first, !call[isDryRun], !call[reusesIDs],
+                    call.node.image.hasRelease(ReleaseFeature.reusedIDsLevel)
+                {
                     throw APIError.conflict(
                         "the id \(first.id) may have had a schema that was deleted permanently; if no record has it, set reuse_ids"
                     )

@@ -8,6 +8,8 @@ package enum ReleaseFeature {
     package static let unfinishedRecordsLevel: Int16 = 5
     /// From this level on, a table removes the rows of truncated records, so an append table may have delete files.
     package static let tableCutsLevel: Int16 = 5
+    /// From this level on, an import of schemas needs consent to reuse an id. The mirrors of earlier releases cannot give it.
+    package static let reusedIDsLevel: Int16 = 5
 
     /// Whether a node with these features runs this release or a later one.
     package static func isCurrent(_ features: [String: FeatureRange]) -> Bool {
