@@ -82,8 +82,8 @@ struct AvroEncoder: ~Copyable {
 
     private mutating func standard(_ value: ExactJSON, as type: Int) throws(SchemaError) -> ExactJSON {
         guard !self.isDefault else { return value }
-        if let text = value.string, self.types[type].mayBeText(text.utf8) {
-            throw self.types[type].ambiguity(of: Array(text.utf8))
+        if let text = value.string, self.types[type].mayBeText(text) {
+            throw self.types[type].ambiguity(of: text)
         }
         guard self.takesReadable else { return value }
         let converted = try self.types[type].standardValue(of: value, &self.steps)
@@ -185,7 +185,7 @@ struct AvroEncoder: ~Copyable {
         // A float would round a number that the union can hold with more digits.
         if kind == .float, positions[ExactText("double")] != nil { return false }
         guard let text = value.string, positions[ExactText("string")] != nil else { return true }
-        return !self.types[branch].mayBeText(text.utf8)
+        return !self.types[branch].mayBeText(text)
     }
 
     /// Returns false if none of the branches fits, and throws `ambiguous` if two do. A default takes the first that fits,

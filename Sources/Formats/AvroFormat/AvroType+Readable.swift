@@ -58,8 +58,14 @@ extension AvroType {
     }
 
     /// Whether the stored bytes of a decimal are also plain text, such as a number in quotes, a price or Base64.
-    func mayBeText(_ bytes: some Collection<UInt8>) -> Bool {
-        self.kind != .record && self.isReadable(.number("0")) && bytes.allSatisfy { (0x20..<0x7F).contains($0) }
+    func mayBeText(_ text: String) -> Bool {
+        guard self.kind != .record, self.isReadable(.number("0")) else { return false }
+        return text.unicodeScalars.allSatisfy { scalar in
+            switch scalar {
+            case " "..."~", "\t", "\n", "\r", "\u{A0}"..."\u{A5}": true
+            default: false
+            }
+        }
     }
 
     /// Refuses bytes that a decimal cannot have.
@@ -77,18 +83,18 @@ extension AvroType {
         }
     }
 
-    /// The refusal of bytes for which `mayBeText` holds.
-    func ambiguity(of bytes: [UInt8]) -> SchemaError {
+    /// The refusal of a string for which `mayBeText` holds.
+    func ambiguity(of text: String) -> SchemaError {
+        let bytes = text.unicodeScalars.map { UInt8($0.value) }
         var stored = "a decimal"
         if case .decimal(let scale)? = self.logical {
             var writer = JSONWriter()
             bytes.withUnsafeBytes { LogicalValue.decimal($0, scale: scale).write(to: &writer) }
             stored = String(decoding: writer.bytes, as: UTF8.self).excerpt
         }
-        let text = String(decoding: bytes, as: UTF8.self).excerpt
         return SchemaError(
             .ambiguous,
-            "the string '\(text)' can mean what it says, or the stored bytes of \(stored); "
+            "the string '\(text.excerpt)' can mean what it says, or the stored bytes of \(stored); "
                 + "write the one that you mean as a number without quotes")
     }
 

@@ -85,6 +85,12 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
         #expect(try schema("'bytes'").encoded("'\(text)'") == Array(text.utf8))
     }
 
+    @Test("Refuses a price with a currency sign or a line break", arguments: ["£12.50", "¥7", #"125.94\r\n"#, #"\t1"#])
+    func refusesPrices(text: String) {
+        let wide = "{'type':'bytes','logicalType':'decimal','precision':38,'scale':2}"
+        #expect(throws: ambiguous) { try schema(wide).encoded("'\(text)'") }
+    }
+
     @Test("The refusal of a number in quotes says how to write each meaning")
     func namesBothMeanings() throws {
         let parsed = try schema(record("R", "paid:{'type':'bytes','logicalType':'decimal','precision':38,'scale':2}"))
