@@ -151,6 +151,8 @@ package struct CachedLog: Sendable {
     /// An append has gone past the page cache, and has changed the blocks of the log from `before` to `blocks`.
     package mutating func bypassed(from before: Range<Int>, to blocks: Range<Int>) {
         self.follow(before)
+        // The ends of the write, and small appends after it, are in the cache nevertheless.
+        self.doubtful.later.insert(contentsOf: before.upperBound - 1..<blocks.upperBound)
         self.blocks = blocks
         self.fresh.released(upTo: blocks.upperBound)
     }

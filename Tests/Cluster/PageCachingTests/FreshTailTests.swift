@@ -24,6 +24,14 @@ struct FreshTailTests {
         #expect(hits == [true, false, true])
     }
 
+    @Test("Blocks that have bypassed the page cache are swept, because their ends have not")
+    func bypassedAreSwept() {
+        var log = CachedLog(blocks: 0..<1)
+        log.bypassed(from: 0..<2, to: 0..<4)
+        let start = Instant(nanoseconds: 0)
+        #expect([start, start + .seconds(10)].map { log.sweep(now: $0) } == [[], [2..<4]])
+    }
+
     @Test("Records that were released from the page cache are not fresh")
     func released() {
         var log = CachedLog(blocks: 0..<1)
