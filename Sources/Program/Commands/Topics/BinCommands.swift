@@ -52,9 +52,9 @@ enum BinCommands {
         let entries = try ClientSession.administer(parsed) { try await $0.changeBin(action, topic: name, id: id) }
         let verb = action == .purge ? "Purged" : "Brought back"
         var lines = entries.map { "\(verb) \($0.retention == nil ? "topic" : "the old records of topic") \(name).\n" }
-        if action == .replace { lines.append("A topic that had this name is in the bin now, with its records.\n") }
+        if action == .replace { lines.append("If another topic had this name, it is in the bin now.\n") }
         if action != .purge, entries.contains(where: { $0.retention != nil }) {
-            lines.append("Groups that have run meanwhile have skipped them; see 'apus groups reset-offsets'.\n")
+            lines.append("If a group has skipped them meanwhile, use 'apus groups reset-offsets'.\n")
         }
         APIView(entries, as: BinRoutes.entry.list).print(or: lines.joined(), parsed, terminal)
         return 0
