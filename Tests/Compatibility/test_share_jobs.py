@@ -342,5 +342,10 @@ def test_new_jobs_at_the_offsets_of_lost_ones_are_delivered(own_cluster):
 def test_the_lag_of_a_stopped_group_counts_added_partitions(cluster):
     topic, group = queue(cluster, 1, 3)
     shell(cluster).run(f"topics alter -t {topic} --partitions 2")
+    # A producer drops the records for a partition that its first broker does not know yet.
+    for node in cluster.processes:
+        with Connection(cluster.port + node) as connection:
+            wait_until(lambda: len(connection.ask("Metadata", 12, Topics=[{"Name": topic}])["Topics"][0]["Partitions"]) == 2,
+                       20, "the broker knows the partition")
     write(cluster, topic, "abcd", 2)
     wait_until(lambda: offsets(cluster, group) == [(0, 5), (0, 2)], 20, "both partitions have a lag")

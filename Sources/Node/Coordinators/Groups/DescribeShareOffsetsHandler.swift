@@ -127,8 +127,10 @@ struct DescribeShareOffsetsHandler: Sendable {
             draft.result.topics = topics
             for ((topic, partition), answer) in zip(places, answers) {
                 var (result, answer) = (topics[topic].partitions[partition], answer)
-                if let last = initialized?[topics[topic].topicId], result.partitionIndex > last {
-                    answer.state.startOffset = max(0, answer.state.startOffset)
+                if let last = initialized?[topics[topic].topicId], result.partitionIndex > last,
+                    answer.state.startOffset < 0
+                {
+                    (answer.state.startOffset, answer.state.finishedCount) = (0, 0)
                 }
                 if answer.error != .noError {
                     result.errorCode = answer.isRetriable ? .coordinatorNotAvailable : answer.error
