@@ -48,6 +48,14 @@ struct ShareGroup: Sendable {
         }
     }
 
+    /// Finds `firstTopics` after a load. A heartbeat that sees a subscribed topic stores it in `topics`, so one that is missing
+    /// there counts as created since.
+    mutating func recallSubscriptions(in image: MetadataImage) {
+        self.noteSubscriptions(in: image)
+        let known = self.topics.all
+        self.firstTopics = self.firstTopics.mapValues { known.contains($0) ? $0 : .zero }
+    }
+
     /// The members in an order that does not depend on hashing.
     var sortedMembers: [ShareMember] { self.members.values.sorted { $0.id < $1.id } }
 

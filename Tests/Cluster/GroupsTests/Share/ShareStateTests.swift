@@ -33,6 +33,17 @@ struct ShareStateTests {
         #expect(try harness.concludeChange() == Harness.initialize([0: 0, 1: 0], epoch: 3))
     }
 
+    @Test("A new coordinator begins a topic at offset 0 that its predecessor has not shown to the members")
+    func topicBeforeFailover() throws {
+        let harness = try Harness.sharing()
+        try harness.createTopics([:])
+        try harness.share("a", epoch: 0, topics: ["t"])
+        try harness.createTopics(["t": 2])
+        try harness.replayShareGroup()
+        try harness.share("a", epoch: 2)
+        #expect(try harness.concludeChange() == Harness.initialize([0: 0, 1: 0], epoch: 3))
+    }
+
     @Test("An overdue initialization is repeated in a new epoch, and its late outcome is ignored")
     func overdue() throws {
         let harness = try Harness.sharing()
