@@ -57,6 +57,8 @@ package struct Transaction: Hashable, Sendable {
     /// producer.
     package static let epochMax = ProducerEpoch(.max - 1)
 
+    private static let skewMillisecondsMax: Int64 = 60_000
+
     /// Creates the state of a new transactional id. Its producer starts with epoch 0.
     package init(producerID: ProducerID, timeoutMilliseconds: Int32, at time: Timestamp) {
         self.state = .empty
@@ -109,6 +111,8 @@ extension Transaction {
         _ outcome: State, version: Int16, nextProducerID: ProducerID = .none, at time: Timestamp
     ) -> Transaction {
         var next = self.changed(to: outcome, at: time)
+        // A mirror tells the commits of one epoch apart by this time, which their markers carry.
+        if outcome == .prepareCommit, version < 2, next.updatedAt == self.updatedAt { next.updatedAt += 1 }
         next.clientVersion = version
         next.nextProducerID = nextProducerID
         if version >= 2 {
@@ -178,7 +182,8 @@ extension Transaction {
         var next = self
         next.previousProducerID = self.producerID
         next.state = state
-        next.updatedAt = time
+        // The time does not go back when the coordinator moves, unless a clock was plainly wrong.
+        next.updatedAt = self.updatedAt - time > Self.skewMillisecondsMax ? time : max(time, self.updatedAt)
         return next
     }
 

@@ -106,6 +106,7 @@ extension Transaction {
     func markers(_ id: String, of partitions: [TopicPartition], _ context: MachineContext) -> TransactionMarkers {
         TransactionMarkers(
             transactionalID: id, producer: self.producer, isCommit: self.state == .prepareCommit,
-            coordinatorEpoch: context.leaderEpoch, transactionVersion: self.clientVersion, partitions: partitions)
+            coordinatorEpoch: context.leaderEpoch, transactionVersion: self.clientVersion, partitions: partitions,
+            committedAt: self.state == .prepareCommit ? self.updatedAt : nil)
     }
 }

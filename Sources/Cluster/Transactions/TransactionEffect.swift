@@ -53,10 +53,12 @@ package struct TransactionMarkers: Hashable, Sendable {
     /// With version 2 and later, the marker's epoch is higher than that of all records.
     package var transactionVersion: Int16
     package var partitions: [TopicPartition]
+    /// The timestamp of all markers of a commit; nil for an abort.
+    package var committedAt: Timestamp?
 
     package init(
         transactionalID: String, producer: TransactionalProducer, isCommit: Bool, coordinatorEpoch: LeaderEpoch,
-        transactionVersion: Int16, partitions: [TopicPartition]
+        transactionVersion: Int16, partitions: [TopicPartition], committedAt: Timestamp? = nil
     ) {
         self.transactionalID = transactionalID
         self.producer = producer
@@ -64,6 +66,7 @@ package struct TransactionMarkers: Hashable, Sendable {
         self.coordinatorEpoch = coordinatorEpoch
         self.transactionVersion = transactionVersion
         self.partitions = partitions
+        self.committedAt = committedAt
     }
 }
 

@@ -60,6 +60,11 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
                 return reply(.failure(.stopping))
             }
         }
+        mirrors.calls.serve(.mirrorCommits) { [weak self] payload, reply in
+            guard let self, self.loop.execute({ reply(self.answerCommits(payload)) }) else {
+                return reply(.failure(.stopping))
+            }
+        }
         mirrors.serveLogs(of: replication.replicas)
         self.register(in: metrics)
     }
@@ -108,7 +113,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         }
         for link in links {
             self.copiers[link.name] = self.copiers[link.name] ?? LinkCopier(link, services: self.services)
-            self.copiers[link.name]?.follow(link)
+            self.copiers[link.name]?.follow(link, stagesCommits: image.stagesCommits)
         }
         for topic in delta.deletedTopics.keys.sorted().compactMap(before.topic(id:)) {
             for index in topic.partitionIndexes { self.drop(TopicPartition(topic: topic.name, partition: index)) }
@@ -194,6 +199,16 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     private func answer(_ payload: ByteSlice) -> Result<ByteSlice, NodeCallError> {
         do {
             return .success((self.copiers[try String(payload: payload)].map(self.report) ?? MirrorReport()).payload)
+        } catch {
+            return .failure(.unsupported)
+        }
+    }
+
+    private func answerCommits(_ payload: ByteSlice) -> Result<ByteSlice, NodeCallError> {
+        do {
+            let request = try CommitRequest(payload: payload)
+            let copier = self.copiers.values.first { $0.link.id == request.link }
+            return .success((copier?.answer(request) ?? CommitResponse()).payload)
         } catch {
             return .failure(.unsupported)
         }

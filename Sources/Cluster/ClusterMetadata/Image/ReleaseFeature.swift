@@ -10,6 +10,8 @@ package enum ReleaseFeature {
     package static let tableCutsLevel: Int16 = 5
     /// From this level on, an import of schemas needs consent to reuse an id. The mirrors of earlier releases cannot give it.
     package static let reusedIDsLevel: Int16 = 5
+    /// From this level on, a mirror appends a commit marker only when all partitions have the transaction.
+    package static let stagedCommitsLevel: Int16 = 5
 
     /// Whether a node with these features runs this release or a later one.
     package static func isCurrent(_ features: [String: FeatureRange]) -> Bool {

@@ -28,11 +28,12 @@ package struct CopyRules: Sendable {
 /// Batches that continue our log, in format 2, with our leader epoch and our ids for their producers.
 package struct MirroredBatches: Equatable, Sendable {
     package private(set) var bytes = ByteSlice.empty
-    package private(set) var endOffset: Offset
+    package internal(set) var endOffset: Offset
     /// As the source has sent them, including those below its start.
-    package private(set) var recordCount = 0
+    package internal(set) var recordCount = 0
     /// Whether the source lacks a record among these offsets.
     private(set) var hasHoles = false
+    private(set) var hasMarkers = false
     private var pieces: [ByteSlice] = []
 
     /// Below the most that the object store takes as one batch.
@@ -104,6 +105,7 @@ package struct MirroredBatches: Equatable, Sendable {
             if isInPlace { run = run.lowerBound..<place.upperBound } else { self.pieces.append(kept.bytes) }
             self.endOffset = header.nextOffset
             self.recordCount += Int(header.recordCount)
+            if header.isControl { self.hasMarkers = true }
         }
         if !run.isEmpty { self.pieces.append(fetched[run]) }
         self.join()
@@ -115,6 +117,21 @@ package struct MirroredBatches: Equatable, Sendable {
         precondition(gap.contains(self.endOffset), "a filler begins outside of its gap")
         self.hasHoles = true
         try self.fill(upTo: gap.upperBound, rules)
+        self.join()
+    }
+
+    /// A part of other batches.
+    init(_ bytes: ByteSlice, endOffset: Offset, recordCount: Int) {
+        self.bytes = bytes
+        self.endOffset = endOffset
+        self.recordCount = recordCount
+    }
+
+    /// - Parameter parts: at least one, each continuing the one before.
+    init(joining parts: [MirroredBatches]) {
+        self.endOffset = parts[parts.count - 1].endOffset
+        self.recordCount = parts.reduce(0) { $0 + $1.recordCount }
+        self.pieces = parts.map(\.bytes)
         self.join()
     }
 

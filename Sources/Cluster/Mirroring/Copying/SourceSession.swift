@@ -8,6 +8,8 @@ struct SourceSession: Sendable {
         var leaderEpoch: LeaderEpoch
         /// See `PartitionCopy.fragmentSize`.
         var fragmentSize: Int
+        /// More would not fit into the partition's stage.
+        var bytesMax: Int?
     }
 
     struct Request: Sendable {

@@ -101,6 +101,79 @@ extension Omission: ReportPart {
     }
 }
 
+extension StageReport.State: ReportPart {}
+
+extension CommitRequest: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.link = try Int64(from: &reader)
+        self.round = try Int64?(from: &reader)
+        self.releases = try [CommitRelease](from: &reader)
+        self.isFinal = try Bool(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.link as Int64).encode(into: &writer)
+        (self.round as Int64?).encode(into: &writer)
+        (self.releases as [CommitRelease]).encode(into: &writer)
+        (self.isFinal as Bool).encode(into: &writer)
+    }
+}
+
+extension CommitRelease: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.id = try TopicIDPartition(from: &reader)
+        self.lastOffset = try Offset(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.id as TopicIDPartition).encode(into: &writer)
+        (self.lastOffset as Offset).encode(into: &writer)
+    }
+}
+
+extension CommitResponse: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.stages = try [StageReport](from: &reader)
+        self.releases = try [CommitRelease](from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.stages as [StageReport]).encode(into: &writer)
+        (self.releases as [CommitRelease]).encode(into: &writer)
+    }
+}
+
+extension StageReport: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.id = try TopicIDPartition(from: &reader)
+        self.leaderEpoch = try LeaderEpoch(from: &reader)
+        self.state = try State(from: &reader)
+        self.commits = try [StagedCommit](from: &reader)
+        self.openProducers = try [ProducerID](from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.id as TopicIDPartition).encode(into: &writer)
+        (self.leaderEpoch as LeaderEpoch).encode(into: &writer)
+        (self.state as State).encode(into: &writer)
+        (self.commits as [StagedCommit]).encode(into: &writer)
+        (self.openProducers as [ProducerID]).encode(into: &writer)
+    }
+}
+
+extension StagedCommit: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.offset = try Offset(from: &reader)
+        self.producer = try ProducerID(from: &reader)
+        self.epoch = try Int32(from: &reader)
+        self.time = try Timestamp(from: &reader)
+        self.hasOwnEpoch = try Bool(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.offset as Offset).encode(into: &writer)
+        (self.producer as ProducerID).encode(into: &writer)
+        (self.epoch as Int32).encode(into: &writer)
+        (self.time as Timestamp).encode(into: &writer)
+        (self.hasOwnEpoch as Bool).encode(into: &writer)
+    }
+}
+
 extension PeerRequest.Action: ReportPart {}
 
 extension TurnProgress.Step: ReportPart {}

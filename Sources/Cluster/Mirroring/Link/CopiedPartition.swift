@@ -37,6 +37,11 @@ struct CopiedPartition {
     var lookupBackoff = Backoff(first: .milliseconds(10), maximum: .seconds(2))
     private(set) var lookupAt = Instant(nanoseconds: 0)
 
+    /// `copy` counts what is staged as a part of our log.
+    var stage = CommitStage()
+    /// The source's end, as of a fetch that was sent in the present round of commits.
+    var roundEnd: Offset?
+
     var isReadingTail = false
     private(set) var isAppending = false
     var isDiskBehind = false
@@ -70,6 +75,8 @@ struct CopiedPartition {
     }
 
     var isWanted: Bool { self.rules.link.state == .active && self.mirror.isFollowing && self.failure == nil }
+
+    var hasFailed: Bool { self.failure != nil || self.mirror.state == .failed }
 
     private var failure: String? { if case .failed(let reason) = self.copy.phase { reason } else { nil } }
 
@@ -119,18 +126,24 @@ struct CopiedPartition {
             self.copy.restart()
         }
         switch self.copy.phase {
+        case .preparing where !self.stage.isEmpty:
+            self.tailRead(.success(self.stage.lastBatch), endOffset: self.copy.endOffset, scratch: view.scratch)
+            return .wait(self.logBackoff.next())
         case .preparing: return self.prepare(log)
         case .locating: return .locate
         case .failed: return .idle
         case .verifying, .probing, .copying:
             self.window.slide(endOffset: log.bounds.endOffset, highWatermark: log.highWatermark, now: view.now)
-            guard self.window.isOpen(now: view.now), !self.isDiskBehind, !lacksSchemas, self.awaitedGaps == nil else {
+            guard self.window.isOpen(now: view.now), !self.isDiskBehind, !lacksSchemas, self.awaitedGaps == nil,
+                !self.stage.isFull
+            else {
                 return .wait(self.logBackoff.next())
             }
             self.logBackoff.reset()
             return .fetch(
                 SourceSession.Position(
-                    offset: self.copy.position, leaderEpoch: route.leaderEpoch, fragmentSize: self.copy.fragmentSize))
+                    offset: self.copy.position, leaderEpoch: route.leaderEpoch, fragmentSize: self.copy.fragmentSize,
+                    bytesMax: self.stage.bytesMax))
         }
     }
 
@@ -153,7 +166,8 @@ struct CopiedPartition {
         precondition(self.route != nil, "a partition without a route is in a session")
         if !self.rules.link.formerIDs.isEmpty {
             guard let log = view.log(of: self.id) else { return .none }
-            self.rules.openProducers = log.openProducers
+            self.rules.openProducers =
+                self.stage.isEmpty ? log.openProducers : self.stage.openEpochs(after: log).keys.sorted()
         }
         if self.answeringRoute?.leader != self.route?.leader { self.copy.sourceLeaderChanged() }
         self.answeringRoute = self.route
@@ -180,7 +194,8 @@ struct CopiedPartition {
     mutating func located(start: Offset, _ log: MirroredLog, time: Timestamp, effects: inout [CopyEffect]) {
         let before = self.copy
         let expected: Offset? = self.mirror.expectedStart(at: Int(self.id.name.partition.rawValue))
-        self.copy.located(start: start, expected: expected, hasOpenTransaction: log.openTransaction != nil)
+        let isOpen = self.stage.isEmpty ? log.openTransaction != nil : !self.stage.openEpochs(after: log).isEmpty
+        self.copy.located(start: start, expected: expected, hasOpenTransaction: isOpen)
         let end = log.bounds.endOffset
         // The copy goes on, because a true copy looks the same after the source's retention has passed it.
         if before.phase == .locating, self.copy.phase == .verifying, log.bounds.startOffset < end, start >= end,
@@ -234,11 +249,37 @@ struct CopiedPartition {
         precondition(self.copy.phase == .copying, "records are appended before the logs were compared")
         precondition(!self.isAppending, "another append is in flight")
         self.isAppending = true
-        // The first batch may have records that the source has deleted. The log must know that before it commits them.
-        if let start = self.copy.deletableEnd, start > self.copy.endOffset {
-            effects.append(.followStart(start, of: self.id))
-        }
+        self.announceStart(effects: &effects)
         effects.append(.append(batches, to: self.id, after: self.copy.endOffset))
+    }
+
+    /// The first batch may have records that the source has deleted. The log must know that before it commits them.
+    private func announceStart(effects: inout [CopyEffect]) {
+        guard let start = self.copy.deletableEnd, start > self.copy.endOffset else { return }
+        effects.append(.followStart(start, of: self.id))
+    }
+
+    mutating func addToStage(
+        _ batches: MirroredBatches, bytesMax: Int, _ view: some CopyView, effects: inout [CopyEffect]
+    ) {
+        guard let log = view.log(of: self.id), !self.stage.isEmpty || log.bounds.endOffset == self.copy.endOffset else {
+            return self.copy.restart()
+        }
+        do {
+            let taken = try self.stage.add(batches, after: log, bytesMax: bytesMax, scratch: view.scratch)
+            self.announceStart(effects: &effects)
+            self.copy.appended(taken, time: self.answeredAt)
+        } catch {
+            self.copy.fail("the source's records cannot be copied: \(error.message)")
+        }
+    }
+
+    /// Needs no route, because the source may be gone.
+    mutating func appendReleased(effects: inout [CopyEffect]) {
+        precondition(!self.isAppending, "another append is in flight")
+        guard let batches = self.stage.released else { return }
+        self.isAppending = true
+        effects.append(.append(batches, to: self.id, after: self.stage.startOffset))
     }
 
     mutating func appended(_ batches: MirroredBatches, error: ErrorCode, isDiskBehind: Bool) {
@@ -250,7 +291,7 @@ struct CopiedPartition {
         }
         self.isDiskBehind = isDiskBehind
         self.lookupBackoff.reset()
-        self.copy.appended(batches, time: self.answeredAt)
+        if self.stage.isEmpty { self.copy.appended(batches, time: self.answeredAt) } else { self.stage.appended(batches) }
         self.window.appended(batches.bytes.count)
     }
 
@@ -272,9 +313,28 @@ struct CopiedPartition {
 
     /// Nil unless the copy has failed, and the metadata does not show the failure yet.
     var verdict: CopyVerdict? {
-        guard let reason = self.failure, self.mirror.isFollowing, let route = self.answeringRoute else { return nil }
+        guard let reason = self.failure, self.mirror.isFollowing, self.stage.isEmpty, let route = self.answeringRoute
+        else { return nil }
         return CopyVerdict(
             id: self.id, reason: reason, cause: self.copy.cause, isLate: self.copy.hasFailedLate, route: route)
+    }
+
+    /// - Parameter isFresh: whether the source's leader has answered a fetch of this round.
+    mutating func stageReport(_ log: MirroredLog, isFresh: Bool) -> StageReport {
+        if self.roundEnd == nil, isFresh, self.isAnswered, self.copy.phase == .copying {
+            self.roundEnd = self.copy.sourceEnd
+        }
+        var report = StageReport(id: self.id.partition, leaderEpoch: self.id.leaderEpoch, state: .behind)
+        if self.stage.hasReleased {
+            report.state = .refused
+        } else if let end = self.roundEnd, self.copy.endOffset >= end {
+            report.state = .current
+        } else if self.stage.isFull {
+            report.state = .full
+        }
+        report.commits = self.stage.commits
+        report.openProducers = self.stage.openEpochs(after: log).keys.sorted()
+        return report
     }
 
     var hasGaps: Bool { self.copy.skippedCount > 0 || self.uncomparedAt != nil || self.lateStartAt != nil }

@@ -13,9 +13,12 @@ extension LinkCopy {
         var isStoringGaps = false
     }
 
-    /// Notes what our logs have committed. Perform its effects before `report`.
+    /// Notes what our logs have committed, and repeats refused appends. Perform its effects before `report`.
     package mutating func settle(_ view: some CopyView) {
-        for name in self.partitions.keys.sorted() { self.settle(name, view) }
+        for name in self.partitions.keys.sorted() {
+            self.settle(name, view)
+            self.drain(name, view)
+        }
     }
 
     /// The state of the partitions that serve as leaders.

@@ -23,6 +23,8 @@ extension LinkCopy {
     package static let waitMax = Interval.milliseconds(500)
     /// The same while a partition is about to join the session.
     private static let waitMin = Interval.milliseconds(10)
+    /// The same during rounds of commits, each of which needs a new response.
+    private static let roundWait = Interval.milliseconds(50)
     /// The pause after our log or the source's session has refused.
     static let refusalPause = Interval.milliseconds(250)
     /// For a request to a leader of the source, and for a read of our own log.
@@ -35,7 +37,8 @@ extension LinkCopy {
         let lookupAt = self.findLeaders(now: now) ?? .distantFuture
         for name in self.waiting.filter({ $0.value <= now }).keys.sorted() { self.place(name, view) }
         let joinAt = self.waiting.values.min() ?? .distantFuture
-        let wait = self.tailReads.count > 0 ? Self.waitMin : min(max(joinAt - now, Self.waitMin), Self.waitMax)
+        let waitMax = self.commits.round == nil ? Self.waitMax : Self.roundWait
+        let wait = self.tailReads.count > 0 ? Self.waitMin : min(max(joinAt - now, Self.waitMin), waitMax)
         let importAt = self.schemas.beginImport(now: now, effects: &self.effects) ?? .distantFuture
         var wakeAt = min(lookupAt, joinAt, importAt)
         for node in self.leaders {

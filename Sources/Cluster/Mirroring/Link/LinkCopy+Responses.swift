@@ -47,6 +47,7 @@ extension LinkCopy {
         // A throttled response is empty, and says nothing about the partitions.
         guard response.throttleTimeMs <= 0 || !response.responses.isEmpty else { return }
         self.lines[node]?.answeredAt = askedAt
+        if self.lines[node]?.freshness == .asked { self.lines[node]?.freshness = .answered }
         if let rate = self.link.throttle, byteCount > 0 {
             self.throttle.until = now + self.throttle.limit.rest(after: byteCount, perSecond: Double(rate), now: now)
         }
@@ -131,6 +132,12 @@ extension LinkCopy {
         {
             let problem = self.schemas.problems[name]
             self.partitions[name]?.problem = problem
+        } else if self.stagesCommits && batches.hasMarkers || self.partitions[name]?.stage.isEmpty == false {
+            let bytesMax = CommitStage.bytesMax(stagedBytes: self.commits.stagedBytes)
+            let before = self.stagedBytes(of: name)
+            self.partitions[name]?.addToStage(batches, bytesMax: bytesMax, view, effects: &self.effects)
+            self.commits.stagedBytes += self.stagedBytes(of: name) - before
+            self.drain(name, view)
         } else {
             self.partitions[name]?.append(batches, effects: &self.effects)
         }
@@ -140,7 +147,9 @@ extension LinkCopy {
     package mutating func appended(
         _ batches: MirroredBatches, to id: CopyID, error: ErrorCode, isDiskBehind: Bool, _ view: some CopyView
     ) {
+        let before = self.stagedBytes(of: id.name)
         self.partitions[id.name]?.appended(batches, error: error, isDiskBehind: isDiskBehind)
+        self.commits.stagedBytes += self.stagedBytes(of: id.name) - before
         // Too few replicas leave our log as it was, so the same position is fetched again.
         guard error == .noError || error == .notEnoughReplicas else { return self.unroute(id.name, view) }
         if error == .noError {

@@ -17,12 +17,14 @@ import Replication
 /// | reading its tail | waiting | `tailRead` |
 /// | fetching | appending, holding | `receive`; batches with holes are held until the source tells its retention |
 /// | appending, locating | fetching | `appended`, `receive` |
-/// | any with a route | waiting | our log, its followers, the disk, a schema or the report of a gap is behind |
+/// | any with a route | waiting | our log, its followers, the disk, a schema or the report of a gap is behind, or its stage is full |
 /// | any with a route | unrouted | an error on either side, a lost connection, or the copy is no longer wanted |
 package struct LinkCopy {
     package private(set) var link: MirrorLink
     /// All that this machine has appended.
     package internal(set) var copied = (bytes: Int64(0), records: Int64(0))
+    /// Whether commit markers wait for a release; see `CommitRounds`.
+    package var stagesCommits = false
 
     var partitions: [TopicPartition: CopiedPartition] = [:]
     var lines: [NodeID: SourceLine] = [:]
@@ -33,6 +35,7 @@ package struct LinkCopy {
     var throttle = Throttle()
     var schemas = SchemaWaits()
     var reporting = Reporting()
+    var commits = Commits()
     var effects: [CopyEffect] = []
     /// Whether the driver has a client of the source.
     private(set) var hasClient = false
@@ -78,6 +81,7 @@ package struct LinkCopy {
     package mutating func remove(_ name: TopicPartition, _ view: some CopyView) {
         guard self.partitions[name] != nil else { return }
         self.unroute(name, view)
+        self.commits.stagedBytes -= self.stagedBytes(of: name)
         self.partitions[name] = nil
         self.lookup.names.remove(name)
         self.schemas.forget(name)
@@ -140,6 +144,8 @@ package struct LinkCopy {
                 precondition(self.waiting[name] == nil, "a partition without a route waits to be fetched")
             }
         }
+        let stagedBytes = self.partitions.values.reduce(0) { $0 + $1.stage.byteCount }
+        precondition(stagedBytes == self.commits.stagedBytes, "the size of the stages is miscounted")
         for line in self.lines.values { line.checkInvariants() }
     }
 }

@@ -16,6 +16,7 @@ struct SourceLine {
     /// Batches with holes from the last fetch, which wait for the `delete.retention.ms` of this broker.
     var held: [TopicPartition: MirroredBatches] = [:]
     var answeredAt: Timestamp?
+    var freshness = Freshness.stale
     /// The end of the source's throttle time.
     private var quietUntil = Instant(nanoseconds: 0)
     /// When the first offsets of all partitions were last asked for.
@@ -29,6 +30,11 @@ struct SourceLine {
         case connecting(since: Instant)
         /// `SchemaWatch` explains the number.
         case open(SourceConnection, number: Int)
+    }
+
+    /// Whether a fetch was sent since the present round of commits began, and whether it was answered.
+    enum Freshness {
+        case stale, asked, answered
     }
 
     /// What the response to a `SourceRequest` is judged by.
@@ -99,6 +105,7 @@ struct SourceLine {
             return .starts(epochs)
         }
         guard self.session.count > 0 else { return nil }
+        if self.freshness == .stale { self.freshness = .asked }
         self.inFlight = .fetch(version: version, askedAt: view.time)
         return .fetch(self.nextFetch(version: version, wait: wait, throttle: throttle), version: version)
     }
@@ -134,7 +141,7 @@ struct SourceLine {
         for (name, position) in next.partitions {
             request.add(
                 name, id: self.ids[name.topic] ?? .zero, from: position.offset, leaderEpoch: position.leaderEpoch,
-                bytesMax: max(bytesMax, position.fragmentSize))
+                bytesMax: max(min(bytesMax, position.bytesMax ?? .max), position.fragmentSize))
         }
         request.forgottenTopicsData = next.forgotten.map { name in
             var topic = FetchRequest.ForgottenTopic()

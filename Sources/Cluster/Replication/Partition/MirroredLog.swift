@@ -8,6 +8,8 @@ package struct MirroredLog: Equatable, Sendable {
     package var openTransaction: Offset?
     /// The producers of all such transactions, the oldest first.
     package var openProducers: [ProducerID] = []
+    /// The epochs of their records.
+    package var openEpochs: [ProducerID: ProducerEpoch] = [:]
     /// Why nothing can be appended now, or `noError`.
     package var refusal: ErrorCode
 

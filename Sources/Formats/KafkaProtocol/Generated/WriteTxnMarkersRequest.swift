@@ -53,6 +53,8 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
         public var coordinatorEpoch: Int32 = 0
         /// Versions 2+.
         public var transactionVersion: Int8 = 0
+        /// Versions 1+.
+        public var commitTimeMs: Int64 = -1
 
         public init() {}
 
@@ -76,7 +78,15 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
                 self.transactionVersion = try reader.readInt8()
             }
             if flexible {
-                try reader.skipTaggedFields()
+                var tagged = try reader.readTaggedFields()
+                while let tag = try reader.nextTaggedField(&tagged) {
+                    switch tag {
+                    case 10000:
+                        self.commitTimeMs = try reader.readInt64()
+                    default:
+                        try reader.skipTaggedField(tagged)
+                    }
+                }
             }
         }
 
@@ -94,7 +104,14 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
                 writer.writeInt8(self.transactionVersion)
             }
             if flexible {
-                writer.writeUnsignedVarint(0)
+                var taggedFieldCount: UInt32 = 0
+                if self.commitTimeMs != -1 { taggedFieldCount += 1 }
+                writer.writeUnsignedVarint(taggedFieldCount)
+                if self.commitTimeMs != -1 {
+                    let start = writer.beginTaggedField(10000)
+                    writer.writeInt64(self.commitTimeMs)
+                    writer.endTaggedField(from: start)
+                }
             }
         }
     }

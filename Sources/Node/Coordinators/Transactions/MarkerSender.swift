@@ -58,7 +58,7 @@ struct MarkerSender: Sendable {
             }
         }
         for (leader, partitions) in byLeader.sorted(by: { $0.key < $1.key }) {
-            let order = MarkerOrder(marker: TransactionMarker(markers), partitions: partitions)
+            let order = MarkerOrder(marker: TransactionMarker(markers), partitions: partitions, time: markers.committedAt)
             let item = MarkerBatch.Item(order: order) { codes in
                 let results = zip(partitions, codes ?? partitions.map { _ in .networkException }).map {
                     partition, code in
@@ -116,6 +116,7 @@ enum MarkerBatch: PeerBatch {
             marker.transactionResult = item.order.marker.isCommit
             marker.coordinatorEpoch = item.order.marker.coordinatorEpoch
             marker.transactionVersion = Int8(clamping: item.order.marker.transactionVersion)
+            marker.commitTimeMs = item.order.time?.rawValue ?? -1
             for partition in item.order.partitions {
                 if marker.topics.last?.name != partition.topic {
                     var topic = WriteTxnMarkersRequest.WritableTxnMarkerTopic()

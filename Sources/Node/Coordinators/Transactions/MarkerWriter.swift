@@ -15,6 +15,8 @@ struct MarkerOrder: Sendable {
     var partitions: [TopicPartition]
     /// The marker is rejected if the producer has written since this time. Used to abort hanging transactions.
     var idleSince: Timestamp?
+    /// The marker's timestamp; nil for the time of this broker.
+    var time: Timestamp?
 }
 
 /// Appends transaction markers to the partitions of this broker.
@@ -89,7 +91,7 @@ struct MarkerWriter: Sendable {
         let confined = loop.confined
         let batch: LeaderBatch
         do {
-            batch = try marker.batch(at: self.services.clock.wall, scratch: confined.scratch)
+            batch = try marker.batch(at: order.time ?? self.services.clock.wall, scratch: confined.scratch)
         } catch {
             return completed(.unknownServerError)
         }

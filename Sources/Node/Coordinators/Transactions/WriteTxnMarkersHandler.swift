@@ -9,7 +9,7 @@ import StateMachine
 /// broker.
 ///
 /// Version 1: flexible. 2: the transaction version of the coordinator. From version 2 on, a marker has its own producer
-/// epoch (KIP-1228).
+/// epoch (KIP-1228). From version 1 on, a tag of Apus gives all markers of a commit one timestamp.
 struct WriteTxnMarkersHandler: Sendable {
     let services: CoordinatorServices
     let writer: MarkerWriter
@@ -29,7 +29,8 @@ struct WriteTxnMarkersHandler: Sendable {
                     producer: TransactionalProducer(id: marker.producerId, epoch: marker.producerEpoch),
                     isCommit: marker.transactionResult, coordinatorEpoch: marker.coordinatorEpoch,
                     transactionVersion: Int16(marker.transactionVersion)),
-                partitions: marker.hasProducer ? marker.partitions : [])
+                partitions: marker.hasProducer ? marker.partitions : [],
+                time: marker.commitTimeMs >= 0 ? Timestamp(marker.commitTimeMs) : nil)
         }
         let loop = self.services.loops.servingLoop(of: request.loop)
         self.writer.write(orders, on: loop) { [message] codes in

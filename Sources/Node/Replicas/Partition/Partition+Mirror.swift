@@ -16,6 +16,7 @@ extension Partition {
                 openTransaction: state.log.producerStates.firstUndecidedOffset,
                 refusal: state.mirrorAdmission(self.writer))
             log.openProducers = state.log.producerStates.undecidedProducers
+            for id in log.openProducers { log.openEpochs[id] = state.log.producerStates[id]?.epoch }
             return log
         }
     }

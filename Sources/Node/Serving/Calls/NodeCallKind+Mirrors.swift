@@ -5,4 +5,6 @@ extension NodeCallKind {
     package static let mirrorReport = NodeCallKind(83, "mirror-reports")
     /// The payload is a `TurningLog.Query`, and the reply a list of `TurningLog`.
     package static let mirrorLogs = NodeCallKind(84, "mirror-logs")
+    /// The payload is a `CommitRequest`, and the reply a `CommitResponse`.
+    package static let mirrorCommits = NodeCallKind(85, "mirror-commits")
 }

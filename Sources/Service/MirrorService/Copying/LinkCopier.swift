@@ -60,7 +60,16 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
 
     // MARK: - Inputs
 
-    func follow(_ link: MirrorLink) { self.input { $0.follow(link, self) } }
+    func follow(_ link: MirrorLink, stagesCommits: Bool) {
+        self.machine.stagesCommits = stagesCommits
+        self.input { $0.follow(link, self) }
+    }
+
+    func answer(_ request: CommitRequest) -> CommitResponse {
+        self.input { $0.receive(request, self) }
+        if request.round != nil { self.advance() }
+        return self.machine.response(to: request, self)
+    }
 
     func lead(_ partition: Partition, in epoch: LeaderEpoch, mirror: MirrorTopic) {
         let name = partition.topicPartition

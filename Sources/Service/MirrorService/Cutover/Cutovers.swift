@@ -112,7 +112,12 @@ package final class Cutovers: Sendable {
                 "topic '\(topic.name)' is being cut; 'apus mirror failback \(link.name)' finishes that, even without the source"
             )
         }
-        let omissions = try await self.mirrors.abortReopenedTransactions(in: topics, of: link)
+        let unfinished = await self.mirrors.finishCommits(of: link)
+        var omissions = try await self.mirrors.abortReopenedTransactions(in: topics, of: link)
+        for topic in topics where unfinished.contains(topic.id) {
+            let reason = "a partition takes no records here, so it lacks commits that other partitions have"
+            omissions.append(Omission(.topic, topic.name, reason))
+        }
         let moves = topics.map { $0.promoted(by: .failOver) }
         let refused = try await self.mirrors.release(moves, of: link, patterns: patterns)
         for topic in topics {

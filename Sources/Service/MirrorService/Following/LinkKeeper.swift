@@ -9,6 +9,8 @@ import Telemetry
 final class LinkKeeper: Sendable {
     private struct State {
         var report: RoundReport?
+        /// Why commits wait.
+        var obstacle: Omission?
         var clients: LinkClients?
         var isStopped = false
     }
@@ -25,10 +27,17 @@ final class LinkKeeper: Sendable {
         self.mirrors = mirrors
         self.log = log
         Task { await self.run() }
+        Task { await self.releaseCommits() }
     }
 
     /// Nil before the first round; see `LinkKeeping.report`.
-    var report: RoundReport? { self.state.withLock { $0.report } }
+    var report: RoundReport? {
+        self.state.withLock { state in
+            var report = state.report
+            if let obstacle = state.obstacle { report?.omissions.insert(obstacle, at: 0) }
+            return report
+        }
+    }
 
     func stop() {
         self.state.withLock { $0.isStopped = true }
@@ -54,6 +63,23 @@ final class LinkKeeper: Sendable {
             let report = keeping.report(after: round, of: link)
             self.state.withLock { $0.report = report }
         } while await self.mirrors.pause(for: Self.interval) && !self.isStopped
+    }
+
+    private func releaseCommits() async {
+        // No keeper makes a thousand rounds in a millisecond.
+        var rounds = CommitRounds(link: self.id, firstRound: self.mirrors.time.rawValue * 1000)
+        var pause = CommitRounds.idlePause
+        while await self.mirrors.pause(for: pause), !self.isStopped {
+            let isActive = self.link?.state == .active && self.mirrors.image.stagesCommits
+            let stages = isActive ? await self.mirrors.send(rounds.request).flatMap(\.stages) : []
+            let image = self.mirrors.image
+            let partitions = stages.isEmpty ? [] : self.link.map(image.followingPartitions) ?? []
+            pause = rounds.received(stages, partitions: partitions, now: self.mirrors.now)
+            let obstacle = rounds.obstacle(now: self.mirrors.now).flatMap { id, reason in
+                image.topic(id: id.topicID).map { Omission(.topic, $0.name, reason) }
+            }
+            self.state.withLock { $0.obstacle = obstacle }
+        }
     }
 
     /// Nil if the link needs no round, and after `stop`.

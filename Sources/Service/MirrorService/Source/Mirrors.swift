@@ -145,12 +145,16 @@ package struct Mirrors: Sendable {
 
     /// Those of the brokers that are not fenced and that answer.
     func reports(of link: MirrorLink) async -> [NodeID: MirrorReport] {
+        await self.askBrokers(.mirrorReport, link.name.payload)
+    }
+
+    func askBrokers<Reply: ReportPart & Sendable>(_ kind: NodeCallKind, _ payload: ByteSlice) async -> [NodeID: Reply] {
         let image = self.image
         let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
-        let reports = await brokers.concurrentMap { broker -> MirrorReport? in
+        let reports = await brokers.concurrentMap { broker -> Reply? in
             do {
-                let result = await self.call(.mirrorReport, link.name.payload, to: broker, timeout: Self.reportTimeout)
-                return try MirrorReport(payload: try result.get())
+                let result = await self.call(kind, payload, to: broker, timeout: Self.reportTimeout)
+                return try Reply(payload: try result.get())
             } catch {
                 // Its partitions count as unknown.
                 return nil

@@ -1,0 +1,79 @@
+package import ApusCore
+
+/// A commit marker that a leader has fetched and not appended.
+package struct StagedCommit: Equatable, Sendable {
+    package var offset: Offset
+    package var producer: ProducerID
+    package var epoch: Int32
+    package var time: Timestamp
+    /// Whether its epoch is above that of its records, so that no other transaction of the producer ends with it.
+    package var hasOwnEpoch: Bool
+
+    package init(offset: Offset, producer: ProducerID, epoch: Int32, time: Timestamp, hasOwnEpoch: Bool) {
+        self.offset = offset
+        self.producer = producer
+        self.epoch = epoch
+        self.time = time
+        self.hasOwnEpoch = hasOwnEpoch
+    }
+}
+
+/// What the leader of a partition has fetched.
+package struct StageReport: Equatable, Sendable {
+    package enum State: String, CaseIterable, Sendable {
+        case behind
+        /// It has fetched all that the source had when the round began.
+        case current
+        /// It fetches no more until commits are released.
+        case full
+        /// Our log has refused released batches.
+        case refused
+    }
+
+    package var id: TopicIDPartition
+    package var leaderEpoch: LeaderEpoch
+    package var state: State
+    /// In the order of their offsets.
+    package var commits: [StagedCommit] = []
+    /// The producers with an open transaction after all that was fetched.
+    package var openProducers: [ProducerID] = []
+
+    package init(id: TopicIDPartition, leaderEpoch: LeaderEpoch, state: State) {
+        self.id = id
+        self.leaderEpoch = leaderEpoch
+        self.state = state
+    }
+}
+
+/// Lets a partition append its commits up to and including an offset.
+package struct CommitRelease: Hashable, Sendable {
+    package var id: TopicIDPartition
+    package var lastOffset: Offset
+
+    package init(id: TopicIDPartition, lastOffset: Offset) {
+        self.id = id
+        self.lastOffset = lastOffset
+    }
+}
+
+/// What a link's keeper, or a failover, sends to every broker.
+package struct CommitRequest: Equatable, Sendable {
+    package var link: Int64
+    /// A broker begins a round when the number changes. Without one, it reports only stages that are not empty.
+    package var round: Int64?
+    /// Those of all brokers, so that a failover can learn them from any.
+    package var releases: [CommitRelease] = []
+    /// Whether it comes from a failover. The broker then ignores the keeper for a while.
+    package var isFinal = false
+
+    package init(link: Int64) { self.link = link }
+}
+
+/// The response to a `CommitRequest`.
+package struct CommitResponse: Equatable, Sendable {
+    package var stages: [StageReport] = []
+    /// The last releases that the broker has got. Only a failover is told.
+    package var releases: [CommitRelease] = []
+
+    package init() {}
+}
