@@ -9,7 +9,7 @@ import struct
 import pytest
 from cluster import paused, wait_until
 from command_line import typed
-from confluent_kafka import TopicPartition
+from confluent_kafka import Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from live_copy import copy_live
 from managed import MANAGEMENT
@@ -92,6 +92,40 @@ def test_on_a_terminal_a_failover_tells_of_split_transactions_and_asks(mirror):
 
     status, shown = typed(mirror.target.shell, f"mirror failover {mirror.name}", "y\n")
     assert status == 0 and "Failed over 1 topic" in shown, shown
+
+
+def transfer(producer, debits, credits, value):
+    producer.begin_transaction()
+    producer.produce(debits, b"debit")
+    producer.produce(credits, value)
+    producer.commit_transaction(30)
+
+
+def test_a_failover_shows_no_debit_without_its_credit(mirror):
+    source, target = mirror.source, mirror.target
+    target.registry.register("own-value", REFUNDED)
+    debits, credits = mirror.topic("debits"), mirror.topic("credits")
+    mirror.create("--schemas")
+    producer = Producer(source.client | {"transactional.id": "transfers"})
+    producer.init_transactions(30)
+    for _ in range(20):
+        transfer(producer, debits, credits, b"credit")
+    for topic in (debits, credits):
+        wait_until(lambda: target.offsets(topic) == [40], 20, f"{topic} is copied")  # noqa: B023
+
+    # The credits wait, because the standby uses this id for another schema.
+    held = framed(source.registry.register(f"{credits}-value", PAID))
+    for _ in range(5):
+        transfer(producer, debits, credits, held)
+    wait_until(lambda: "until partition 0 has caught up" in omitted(mirror.json("status")).get(("topic", credits), "")
+               or target.offsets(debits) == [50], 30, "the commits wait, or are copied", pause=0.3)
+    source.node.stop(signal.SIGKILL)
+    mirror.run("failover")
+
+    for topic in (debits, credits):
+        target.write(topic, [b"here"])
+    assert target.values(debits, "read_committed") == [b"debit"] * 20 + [b"here"]
+    assert target.values(credits, "read_committed") == [b"credit"] * 20 + [b"here"]
 
 
 def test_validation_comes_with_the_schemas(mirror):

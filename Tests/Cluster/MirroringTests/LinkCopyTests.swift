@@ -25,6 +25,7 @@ private final class Driver: CopyView {
     private var endOffset: Offset
     private let rules: CopyRules
     private var sentGaps = CopyGaps()
+    private var request = CommitRequest(link: 7)
     private let seenStarts: [Offset]
 
     /// Ends with the first lookup in flight.
@@ -74,6 +75,19 @@ private final class Driver: CopyView {
         self.machine.receive(response, on: line, self)
         return self.advance()
     }
+
+    /// The effects of a request of the keeper, or of a failover.
+    @discardableResult
+    func ask(round: Int64?, releasing offset: Offset? = nil, isFinal: Bool = false) -> [String] {
+        self.request.round = round
+        self.request.isFinal = isFinal
+        let id = TopicIDPartition(topicID: .zero, partition: 0)
+        self.request.releases = offset.map { [CommitRelease(id: id, lastOffset: $0)] } ?? []
+        self.machine.receive(self.request, self)
+        return self.perform()
+    }
+
+    var response: CommitResponse { self.machine.response(to: self.request, self) }
 
     private var mirror: MirrorTopic {
         var mirror = MirrorTopic(link: "old", sourceID: .zero, followsConfigs: true, at: 0)
@@ -156,7 +170,62 @@ private func fetched(_ data: FetchResponse.PartitionData, count: Int = 1) -> Sou
     return .fetch(response)
 }
 
+/// A copy that has appended a record of a transaction, and has staged its commit at offset 1 and another record.
+private func staging() throws -> Driver {
+    let driver = Driver()
+    driver.machine.stagesCommits = true
+    driver.findLeader()
+    let bytes = try transactional(0, producer: 5) + transactional(1, producer: 5, isMarker: true) + batch(2, "a")
+    #expect(driver.receive(fetched(sourceAnswer(bytes, end: 3))) == ["append 0..<1", "fetch 3"])
+    return driver
+}
+
 struct LinkCopyTests {
+    @Test("a commit and what follows it wait for a release, which needs no source")
+    func stage() throws {
+        let driver = try staging()
+        #expect(try driver.receive(records(3, "b")) == ["fetch 4"])
+        driver.receive(.failure)
+        #expect(driver.ask(round: 1, releasing: 0) == [])
+        #expect(driver.response.stages.flatMap(\.commits).map(\.offset) == [1])
+        #expect(driver.ask(round: 1, releasing: 1) == ["append 1..<4"])
+    }
+
+    @Test("a partition is current when it has the end that a fetch of this round was told")
+    func current() throws {
+        let driver = try staging()
+        driver.ask(round: 1)
+        try driver.receive(records(3, "b"))
+        #expect(driver.response.stages.map(\.state) == [.behind])
+        try driver.receive(fetched(sourceAnswer(batch(4, "c"), end: 6)))
+        #expect(driver.response.stages.map(\.state) == [.behind])
+        try driver.receive(fetched(sourceAnswer(batch(5, "d"), end: 9)))
+        #expect(driver.response.stages.map(\.state) == [.current])
+        driver.ask(round: 2)
+        #expect(driver.response.stages.map(\.state) == [.behind])
+    }
+
+    @Test("during a failover, only the failover releases commits")
+    func freeze() throws {
+        let driver = try staging()
+        driver.ask(round: 1, releasing: 0)
+        driver.ask(round: nil, isFinal: true)
+        #expect(driver.response.releases.map(\.lastOffset) == [0])
+        #expect(driver.ask(round: 2, releasing: 1) == [])
+        #expect(driver.ask(round: nil, releasing: 1, isFinal: true) == ["append 1..<3"])
+    }
+
+    @Test(
+        "a stage is appended when its topic fails, and when a broker of an earlier release joins",
+        arguments: [true, false])
+    func unstaged(fails: Bool) throws {
+        let driver = try staging()
+        driver.machine.stagesCommits = fails
+        if fails { driver.moves = [.fail(reason: "lost")] }
+        driver.commitGaps()
+        #expect(driver.ask(round: nil) == ["append 1..<3"])
+    }
+
     @Test("a batch is appended once, even if the response lists it twice", arguments: [1, 2])
     func copies(count: Int) throws {
         let driver = Driver()

@@ -11,6 +11,21 @@ struct TransactionEndTests {
         return coordinator
     }
 
+    @Test("The commits of one epoch have growing times, also if the clock goes back, and a new coordinator keeps them")
+    func commitTimes() throws {
+        var coordinator = self.coordinator(version: 0)
+        _ = coordinator.end("t", .of(1001, 0), isCommit: true, version: 0)
+        let first = try #require(coordinator.markers.first?.committedAt)
+        coordinator.answerMarkers()
+        coordinator.context.time += -500
+        _ = coordinator.add("t", .of(1001, 0), .a0, version: 0)
+        _ = coordinator.end("t", .of(1001, 0), isCommit: true, version: 0)
+        #expect(coordinator.takeMarkers().map(\.committedAt) == [first + 1])
+        try coordinator.failOver()
+        coordinator.advance(milliseconds: 1000)
+        #expect(coordinator.takeMarkers().map(\.committedAt) == [first + 1])
+    }
+
     @Test("The response to a commit has a new epoch and does not wait for the markers; a retry gets the same")
     func commit() {
         var coordinator = self.coordinator()

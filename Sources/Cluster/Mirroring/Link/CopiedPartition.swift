@@ -291,7 +291,11 @@ struct CopiedPartition {
         }
         self.isDiskBehind = isDiskBehind
         self.lookupBackoff.reset()
-        if self.stage.isEmpty { self.copy.appended(batches, time: self.answeredAt) } else { self.stage.appended(batches) }
+        if self.stage.isEmpty {
+            self.copy.appended(batches, time: self.answeredAt)
+        } else {
+            self.stage.appended(batches)
+        }
         self.window.appended(batches.bytes.count)
     }
 

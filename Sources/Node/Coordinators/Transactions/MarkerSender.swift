@@ -58,7 +58,8 @@ struct MarkerSender: Sendable {
             }
         }
         for (leader, partitions) in byLeader.sorted(by: { $0.key < $1.key }) {
-            let order = MarkerOrder(marker: TransactionMarker(markers), partitions: partitions, time: markers.committedAt)
+            let order = MarkerOrder(
+                marker: TransactionMarker(markers), partitions: partitions, time: markers.committedAt)
             let item = MarkerBatch.Item(order: order) { codes in
                 let results = zip(partitions, codes ?? partitions.map { _ in .networkException }).map {
                     partition, code in

@@ -74,6 +74,7 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
     /// Whether one of its offsets has no record.
     var hasHoles = false
     var producer = ProducerID.none
+    var producerEpoch = ProducerEpoch.none
     var isTransactional = false
     var isMarker = false
     var isAbort = false
@@ -94,6 +95,7 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
         self.isEmpty = batch.header.recordCount == 0
         self.hasHoles = batch.header.recordCount <= batch.header.lastOffsetDelta
         self.producer = batch.header.producerID
+        self.producerEpoch = batch.header.producerEpoch
         (self.isTransactional, self.isMarker) = (batch.header.isTransactional, batch.header.isControl)
         let end = Result { () throws(RecordError) in try TransactionEnd(header: batch.header, records: batch.records) }
         if case .success(let end?) = end { self.isAbort = end.isAbort }

@@ -100,6 +100,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case trueMirrorFailure = "true-mirror-failure"
     /// A promoted topic has all records and group offsets that its source had when the promotion began.
     case wholePromotion = "whole-promotion"
+    /// After a cutover, a transaction of the source is committed in all its partitions or in none.
+    case wholeCommits = "whole-commits"
     /// A topic is writable at both sites only between a failover or a promotion and the failback.
     case oneWritableSite = "one-writable-site"
     /// A reversal hands over all records, and cuts and deletes nothing.

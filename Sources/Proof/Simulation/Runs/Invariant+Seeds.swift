@@ -26,6 +26,7 @@ extension Invariant {
         case .oneSchema, .keptSchemas: has("schemas")
         case .sameCopy, .trueMirrorFailure: has("mirror", "failback")
         case .wholePromotion: has("mirror")
+        case .wholeCommits: has("mirror") && has("transactions")
         case .oneWritableSite, .wholeReversal, .turnedRecords, .turnedGroups: has("failback")
         case .protectedTopics, .ownPruning: has("apply")
         case .sameRows, .newestRows, .wholeTable: has("tables")

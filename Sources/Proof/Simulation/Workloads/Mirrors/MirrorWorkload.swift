@@ -37,6 +37,11 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     private var refusal: [Difference] = []
     /// The topics whose failure was checked.
     private var failed: Set<TopicID> = []
+    /// The topics that were failed over before the others.
+    private var abandoned: Set<String> = []
+    /// From the end of the link until it has looked.
+    private var splitCheck: SplitCheck?
+    private var hasLinkEnded = false
     /// Whether a loss has kept a promotion's check from the offsets of a group.
     private var hasSkippedGroup = false
 
@@ -70,6 +75,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         last?.watch.add(MirrorCheck(source: self.standby.watch))
         self.standby.watch.add(self.check)
         self.standby.watch.memory.metadataObservers.append { [weak self] in self?.checkFailures() }
+        self.standby.watch.memory.metadataObservers.append { [weak self] in self?.noteEndOfLink() }
         guard self.standby.watch.store != nil else { return }
         self.table = TableCheck(MirroredApplication.partition.topic, isKeyed: false, watch: self.standby.watch)
     }
@@ -85,7 +91,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         for standby in self.standbys { standby.heal() }
     }
 
-    var isQuiet: Bool { self.isDone && self.complaint == nil }
+    var isQuiet: Bool { self.isDone && self.splitCheck == nil && self.complaint == nil }
     var unfinished: String { self.isDone ? self.complaint ?? "" : "the mirror is not promoted: \(self.lastAnswer)" }
 
     var blindSpots: Set<Invariant> {
@@ -112,6 +118,20 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
             guard self.failed.insert(topic.id).inserted, !self.check.explainsFailure(of: mirror) else { continue }
             self.context.watch.report(Violation(.trueMirrorFailure, "\(topic.name) has failed: \(mirror.reason ?? "")"))
         }
+    }
+
+    private func noteEndOfLink() {
+        guard !self.hasLinkEnded, self.link?.state == .ended else { return }
+        self.hasLinkEnded = true
+        self.splitCheck = SplitCheck(source: self.context.watch.memory, standby: self.standby.watch.memory)
+    }
+
+    private func checkSplits() async throws {
+        while !self.isWinding || self.complaint != nil { try await self.target.cluster.sleep(for: .milliseconds(100)) }
+        let topics = self.topics.filter {
+            !self.failed.contains($0.topic.id) && !self.abandoned.contains($0.topic.name)
+        }
+        if let violation = self.splitCheck.take()?.violation(among: topics) { self.context.watch.report(violation) }
     }
 
     // MARK: - The operator
@@ -151,6 +171,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
                 return mirror.state == .failed || isStuck ? JSONValue.string(topic.name) : nil
             }
             if !stuck.isEmpty {
+                self.abandoned.formUnion(stuck.compactMap(\.string))
                 try await self.call("POST", Self.path + "/failover", JSONValue.object(["topics": .array(stuck)]).text)
             } else {
                 try await self.promote(waiting: 15)
@@ -158,6 +179,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         }
         try await self.checkSchemas(of: self.standby, self.target)
         self.isDone = true
+        try await self.checkSplits()
     }
 
     private func switchTableOn() async {
