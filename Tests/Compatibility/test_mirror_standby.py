@@ -110,8 +110,10 @@ def test_a_failover_shows_no_debit_without_its_credit(mirror):
     producer.init_transactions(30)
     for _ in range(20):
         transfer(producer, debits, credits, b"credit")
-    for topic in (debits, credits):
-        wait_until(lambda: target.offsets(topic) == [40], 20, f"{topic} is copied")  # noqa: B023
+    wait_until(lambda: target.offsets(debits) == target.offsets(credits) == [40], 20, "the transfers are copied")
+    group = f"{mirror.name}-tellers"
+    source.commit(group, TopicPartition(debits, 0, 2))
+    mirror.run("sync")
 
     # The credits wait, because the standby uses this id for another schema.
     held = framed(source.registry.register(f"{credits}-value", PAID))
@@ -119,6 +121,8 @@ def test_a_failover_shows_no_debit_without_its_credit(mirror):
         transfer(producer, debits, credits, held)
     wait_until(lambda: "until partition 0 has caught up" in omitted(mirror.json("status")).get(("topic", credits), "")
                or target.offsets(debits) == [50], 30, "the commits wait, or are copied", pause=0.3)
+    source.commit(group, TopicPartition(debits, 0, 4))
+    mirror.run("sync", code=None)
     source.node.stop(signal.SIGKILL)
     mirror.run("failover")
 
@@ -126,6 +130,7 @@ def test_a_failover_shows_no_debit_without_its_credit(mirror):
         target.write(topic, [b"here"])
     assert target.values(debits, "read_committed") == [b"debit"] * 20 + [b"here"]
     assert target.values(credits, "read_committed") == [b"credit"] * 20 + [b"here"]
+    assert target.committed(group, debits).offset == 2
 
 
 def test_validation_comes_with_the_schemas(mirror):

@@ -25,7 +25,7 @@ private final class Driver: CopyView {
     private var endOffset: Offset
     private let rules: CopyRules
     private var sentGaps = CopyGaps()
-    private var request = CommitRequest(link: 7)
+    private var request = CommitRequest(.rounds, link: 7)
     private let seenStarts: [Offset]
 
     /// Ends with the first lookup in flight.
@@ -80,7 +80,7 @@ private final class Driver: CopyView {
     @discardableResult
     func ask(round: Int64?, releasing offset: Offset? = nil, isFinal: Bool = false) -> [String] {
         self.request.round = round
-        self.request.isFinal = isFinal
+        self.request.purpose = isFinal ? .failover : .rounds
         let id = TopicIDPartition(topicID: .zero, partition: 0)
         self.request.releases = offset.map { [CommitRelease(id: id, lastOffset: $0)] } ?? []
         self.machine.receive(self.request, self)
@@ -188,7 +188,10 @@ struct LinkCopyTests {
         driver.receive(.failure)
         #expect(driver.ask(round: 1, releasing: 0) == [])
         #expect(driver.response.stages.flatMap(\.commits).map(\.offset) == [1])
+        let staged = driver.response
+        #expect(staged.holds(anyOf: [staged]) && !staged.holds(anyOf: []))
         #expect(driver.ask(round: 1, releasing: 1) == ["append 1..<4"])
+        #expect(!driver.response.holds(anyOf: [staged]))
     }
 
     @Test("a partition is current when it has the end that a fetch of this round was told")

@@ -56,17 +56,27 @@ package struct CommitRelease: Hashable, Sendable {
     }
 }
 
-/// What a link's keeper, or a failover, sends to every broker.
+/// Asks every broker for its stages.
 package struct CommitRequest: Equatable, Sendable {
+    package enum Purpose: String, CaseIterable, Sendable {
+        case rounds
+        /// The broker then ignores the rounds for a while.
+        case failover
+        /// It changes nothing.
+        case look
+    }
+
+    package var purpose: Purpose
     package var link: Int64
     /// A broker begins a round when the number changes. Without one, it reports only stages that are not empty.
     package var round: Int64?
     /// Those of all brokers, so that a failover can learn them from any.
     package var releases: [CommitRelease] = []
-    /// Whether it comes from a failover. The broker then ignores the keeper for a while.
-    package var isFinal = false
 
-    package init(link: Int64) { self.link = link }
+    package init(_ purpose: Purpose, link: Int64) {
+        self.purpose = purpose
+        self.link = link
+    }
 }
 
 /// The response to a `CommitRequest`.
@@ -76,4 +86,13 @@ package struct CommitResponse: Equatable, Sendable {
     package var releases: [CommitRelease] = []
 
     package init() {}
+
+    /// Whether a commit that was staged at the time of `earlier` still waits.
+    package func holds(anyOf earlier: [CommitResponse]) -> Bool {
+        let ends = Dictionary(earlier.flatMap(\.stages).map { ($0.id, $0.commits.last?.offset) }) { $1 }
+        return self.stages.contains { stage in
+            guard let first = stage.commits.first, case let end?? = ends[stage.id] else { return false }
+            return first.offset <= end
+        }
+    }
 }

@@ -28,7 +28,7 @@ package struct CommitRounds: Sendable {
 
     /// - Parameter firstRound: must differ from the numbers of other keepers.
     package init(link: Int64, firstRound: Int64) {
-        self.request = CommitRequest(link: link)
+        self.request = CommitRequest(.rounds, link: link)
         self.lastRound = firstRound
     }
 

@@ -101,20 +101,22 @@ extension Omission: ReportPart {
     }
 }
 
+extension CommitRequest.Purpose: ReportPart {}
+
 extension StageReport.State: ReportPart {}
 
 extension CommitRequest: ReportPart {
     package init(from reader: inout PartReader) throws(DecodeError) {
+        self.purpose = try Purpose(from: &reader)
         self.link = try Int64(from: &reader)
         self.round = try Int64?(from: &reader)
         self.releases = try [CommitRelease](from: &reader)
-        self.isFinal = try Bool(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
+        (self.purpose as Purpose).encode(into: &writer)
         (self.link as Int64).encode(into: &writer)
         (self.round as Int64?).encode(into: &writer)
         (self.releases as [CommitRelease]).encode(into: &writer)
-        (self.isFinal as Bool).encode(into: &writer)
     }
 }
 

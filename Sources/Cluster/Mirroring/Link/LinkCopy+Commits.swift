@@ -17,11 +17,8 @@ extension LinkCopy {
 
     /// Appends what is released. Perform its effects before `response`.
     package mutating func receive(_ request: CommitRequest, _ view: some CopyView) {
-        if request.isFinal {
-            self.commits.frozenUntil = view.now + Self.freeze
-        } else if view.now < self.commits.frozenUntil {
-            return
-        }
+        guard request.purpose != .look, !self.ignores(request, now: view.now) else { return }
+        if request.purpose == .failover { self.commits.frozenUntil = view.now + Self.freeze }
         if request.round != self.commits.round {
             self.commits.round = request.round
             for node in self.leaders { self.lines[node]?.freshness = .stale }
@@ -40,8 +37,8 @@ extension LinkCopy {
     /// The state of the stages after `receive`.
     package mutating func response(to request: CommitRequest, _ view: some CopyView) -> CommitResponse {
         var response = CommitResponse()
-        guard request.isFinal || view.now >= self.commits.frozenUntil else { return response }
-        if request.isFinal { response.releases = self.commits.releases }
+        guard !self.ignores(request, now: view.now) else { return response }
+        if request.purpose == .failover { response.releases = self.commits.releases }
         for (name, partition) in self.partitions where request.round != nil || !partition.stage.isEmpty {
             guard let log = view.log(of: partition.id) else { continue }
             let isFresh = partition.route.flatMap { self.lines[$0.leader]?.freshness } == .answered
@@ -49,6 +46,10 @@ extension LinkCopy {
         }
         response.stages.sort { $0.id < $1.id }
         return response
+    }
+
+    private func ignores(_ request: CommitRequest, now: Instant) -> Bool {
+        request.purpose == .rounds && now < self.commits.frozenUntil
     }
 
     func stagedBytes(of name: TopicPartition) -> Int { self.partitions[name]?.stage.byteCount ?? 0 }

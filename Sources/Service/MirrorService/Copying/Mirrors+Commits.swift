@@ -13,11 +13,24 @@ extension Mirrors {
         return responses.sorted { $0.key < $1.key }.map(\.value)
     }
 
+    /// Waits for a short time until the commits that are staged now are released. Returns whether they are.
+    func awaitCommits(of link: MirrorLink) async -> Bool {
+        guard self.image.stagesCommits else { return true }
+        let request = CommitRequest(.look, link: link.id)
+        let deadline = self.now + .seconds(2)
+        let first = await self.send(request)
+        var latest = first
+        while latest.contains(where: { $0.holds(anyOf: first) }) {
+            guard self.now < deadline, await self.pause(for: .milliseconds(50)) else { return false }
+            latest = await self.send(request)
+        }
+        return true
+    }
+
     /// Stops further releases, and has every broker append those that any has got. Returns the topics that could not.
     func finishCommits(of link: MirrorLink) async -> Set<TopicID> {
         guard self.image.stagesCommits else { return [] }
-        var request = CommitRequest(link: link.id)
-        request.isFinal = true
+        var request = CommitRequest(.failover, link: link.id)
         var refused: Set<TopicID> = []
         await self.wait {
             let responses = await self.send(request)

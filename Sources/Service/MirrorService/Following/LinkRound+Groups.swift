@@ -48,9 +48,15 @@ extension LinkRound {
             isReversal: self.isReversal)
         let (groups, isWhole) = await self.listGroups(on: source.brokers.keys.sorted())
         var related: Set<String> = []
+        var areCommitsHeld = false
         for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
             let part = groups[start...].prefix(Self.groupsAtOnce)
-            let outcomes = await part.concurrentMap { [kind] in await copier.copy($0, kind: kind) }
+            let read = await part.concurrentMap { (group: $0, positions: await copier.read($0)) }
+            // A transaction may have committed these offsets, and a failover would abort its staged records.
+            if !areCommitsHeld, !copier.isLast { areCommitsHeld = await !self.mirrors.awaitCommits(of: self.link) }
+            let outcomes = await read.concurrentMap { [kind, areCommitsHeld] in
+                await copier.copy($0.group, $0.positions, kind: kind, areCommitsHeld: areCommitsHeld)
+            }
             for (group, outcome) in zip(part, outcomes) {
                 switch outcome {
                 case .unrelated: continue
@@ -167,14 +173,24 @@ private struct GroupCopier: Sendable {
         let rows: [JSONValue]?
     }
 
-    func copy(_ found: SourceGroup, kind: LinkRound.Kind) async -> Outcome {
+    typealias Positions = Result<[TopicPartition: GroupPosition], ClientError>
+
+    func read(_ group: SourceGroup) async -> Positions {
+        do throws(ClientError) {
+            return .success(try await self.positions(of: group))
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    func copy(_ found: SourceGroup, _ read: Positions, kind: LinkRound.Kind, areCommitsHeld: Bool) async -> Outcome {
         let group = found.listed
         func omitted(_ reason: String, isFault: Bool = false) -> Outcome {
             .omitted(Omission(.group, group.id, reason, isFault: isFault))
         }
         var side = "the source"
         do throws(ClientError) {
-            let source = try await self.positions(of: found)
+            let source = try read.get()
             guard source.contains(where: { self.ends[$0.key] != nil && $0.value.offset >= 0 }) else {
                 return .unrelated
             }
@@ -187,6 +203,8 @@ private struct GroupCopier: Sendable {
             }
             side = "this cluster"
             var ours = try await self.ownPositions(of: group.id)
+            // Without any offset, the group would begin at the end.
+            if areCommitsHeld, !ours.isEmpty { return omitted("its offsets wait for the commits of transactions") }
             var copy = GroupCopy(source: source, ours: ours, ends: self.ends)
             if !copy.rewinds.isEmpty {
                 // Another round may have copied newer offsets meanwhile. Only a read after ours shows a step back.
