@@ -34,7 +34,7 @@ extension GroupCoordinator {
             guard deleted.count < limit else { break }
             if case .share(let group) = entry.group {
                 // A share group never expires, because it would lose its positions.
-                if let record = group.recordForDeletedTopics(self.environment.topics.image) {
+                if let record = group.recordForChangedTopics(self.environment.topics.image) {
                     turn.records.append(record)
                 }
             } else if round.expires, entry.group.isEmpty, deleted.count == entry.offsets.count,

@@ -172,9 +172,6 @@ extension GroupCoordinator {
             self.changeShareGroup(key.groupId, creates: value != nil) { $0.apply(value) }
         case .shareMember(let key, let value):
             self.changeShareGroup(key.groupId, creates: value != nil) { $0.apply(value, ofMember: key.memberId) }
-            if self.isActive {
-                self.groups[GroupID(key.groupId)]?.group.share?.noteSubscriptions(in: self.environment.topics.image)
-            }
         case .shareMemberTarget(let key, let value):
             self.changeShareGroup(key.groupId, creates: value != nil) { $0.apply(value, ofMember: key.memberId) }
         case .shareMemberAssignment(let key, let value):

@@ -223,7 +223,6 @@ extension GroupCoordinator {
         var turn = Turn(context, self.configuration)
         for position in self.groups.positionRange {
             self.groups[position: position]?.group.classic?.activated(&turn)
-            self.groups[position: position]?.group.share?.recallSubscriptions(in: image)
             self.groups[position: position]?.group.share?.activated(&self.environment, &turn)
             self.groups[position: position]?.group.streams?.activated(&self.environment, &turn)
             if case .consumer(let group) = self.groups[position: position]?.group {

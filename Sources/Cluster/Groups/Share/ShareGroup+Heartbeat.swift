@@ -90,11 +90,8 @@ extension ShareGroup {
     ) -> Int32 {
         let image = catalog.image
         let subscribed = subscriptions.names.keys.compactMap { image.topic(named: $0) }.sorted { $0.id < $1.id }
-        let missing = subscribed.flatMap { topic in
-            let isNew =
-                self.firstTopics[topic.name] ?? topic.id != topic.id && image.undeletedEpoch(of: topic.id) == nil
-            return self.topics.missingStarts(of: topic, isNew: isNew)
-        }
+        let topics = self.currentTopics(image)
+        let missing = subscribed.flatMap(topics.missingStarts)
         let busy = operations.busyTopics(of: self.id, turn.context.now)
         let starts = missing.filter { !busy.contains($0.partition.topicID) }
         let hash = catalog.hash(of: subscriptions.names.keys)
@@ -111,7 +108,7 @@ extension ShareGroup {
         }
         if !starts.isEmpty {
             self.begin(.initialize(starts, stateEpoch: epoch), for: nil, image, &operations, &turn)
-        } else if let record = self.recordForDeletedTopics(image) {
+        } else if let record = self.recordForChangedTopics(image) {
             turn.records.append(record)
         } else if missing.isEmpty, epoch == self.epoch {
             self.settledRevision = catalog.revision
@@ -305,6 +302,7 @@ extension ShareGroup {
     ) {
         var subscriptions = self.subscriptions
         subscriptions.remove(names: member.topicNames)
+        if let record = self.recordForChangedTopics(catalog.image) { turn.records.append(record) }
         turn.records += self.tombstones(ofMember: member.id)
         _ = self.beginEpoch(cause, by: member.id, hash: catalog.hash(of: subscriptions.names.keys), &turn)
     }

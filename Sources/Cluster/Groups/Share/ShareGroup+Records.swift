@@ -65,9 +65,12 @@ extension ShareGroup {
     /// The tombstones that remove the group when it has no members. Kafka needs that of the target before the last one.
     var tombstones: [GroupRecord] { [self.targetRecord(nil), self.topicsRecord(nil), self.groupRecord(nil)] }
 
-    /// The record that forgets deleted topics, if there are any. The share coordinators delete their state themselves.
-    func recordForDeletedTopics(_ image: MetadataImage) -> GroupRecord? {
-        self.topics.all.allSatisfy { image.keptName(of: $0) != nil } ? nil : self.topicsRecord(self.topics.value(image))
+    /// The record that adds created topics and forgets deleted ones, if there are any. The share coordinators delete
+    /// the state of deleted topics themselves.
+    func recordForChangedTopics(_ image: MetadataImage) -> GroupRecord? {
+        let topics = self.currentTopics(image)
+        guard topics != self.topics || topics.all.contains(where: { image.keptName(of: $0) == nil }) else { return nil }
+        return self.topicsRecord(topics.value(image))
     }
 
     private func groupRecord(_ value: ShareGroupMetadataValue?) -> GroupRecord {

@@ -11,7 +11,7 @@ extension ShareGroup {
         _ action: ShareStateChange.Action, for waiter: ShareOperations.Waiter?, _ image: MetadataImage,
         _ operations: inout ShareOperations, _ turn: inout Turn
     ) {
-        var topics = self.topics
+        var topics = self.currentTopics(image)
         topics.begin(action)
         turn.records.append(self.topicsRecord(topics.value(image)))
         operations.begin(action, of: self.id, for: waiter, image, &turn)
@@ -20,7 +20,7 @@ extension ShareGroup {
     /// Stores an operation as complete, and responds to its request.
     func complete(_ operation: ShareOperations.Operation, _ image: MetadataImage, _ turn: inout Turn) {
         var topics = self.topics
-        topics.complete(operation.change.action)
+        topics.complete(operation.change.action, keeping: self.subscribedTopics(image))
         guard case .deleteGroup = operation.waiter else {
             if topics != self.topics { turn.records.append(self.topicsRecord(topics.value(image))) }
             operation.waiter?.succeed(&turn)

@@ -27,8 +27,6 @@ struct ShareGroup: Sendable {
     /// The revision of the topic catalog at which the epoch, the target and `topics` needed no change. Heartbeats skip
     /// these checks until the catalog or the group changes. Not stored in the log.
     var settledRevision: Int64?
-    /// The topic that each subscribed name had when the subscription began; zero if there was none. Not stored in the log.
-    private(set) var firstTopics: [String: TopicID] = [:]
     /// The ids of the members whose heartbeat is overdue. Not stored in the log.
     var overdue: Set<String> = []
 
@@ -40,20 +38,18 @@ struct ShareGroup: Sendable {
 
     var stateName: String { self.isEmpty ? "Empty" : "Stable" }
 
-    /// Brings `firstTopics` in line with the subscriptions.
-    mutating func noteSubscriptions(in image: MetadataImage) {
-        self.firstTopics = self.firstTopics.filter { self.subscriptions.names[$0.key] != nil }
-        for name in self.subscriptions.names.keys where self.firstTopics[name] == nil {
-            self.firstTopics[name] = image.topicIDs[name] ?? .zero
-        }
+    /// `topics`, with those that were created while a member subscribed to their name.
+    ///
+    /// A topic that exists is stored with the subscription, and stays while that lasts. So every other one is newer than
+    /// the subscription, unless it has come back from the bin.
+    func currentTopics(_ image: MetadataImage) -> ShareTopics {
+        var topics = self.topics
+        topics.addCreated(self.subscribedTopics(image).filter { image.undeletedEpoch(of: $0) == nil })
+        return topics
     }
 
-    /// Finds `firstTopics` after a load. A heartbeat that sees a subscribed topic stores it in `topics`, so one that is missing
-    /// there counts as created since.
-    mutating func recallSubscriptions(in image: MetadataImage) {
-        self.noteSubscriptions(in: image)
-        let known = self.topics.all
-        self.firstTopics = self.firstTopics.mapValues { known.contains($0) ? $0 : .zero }
+    func subscribedTopics(_ image: MetadataImage) -> Set<TopicID> {
+        Set(self.subscriptions.names.keys.compactMap { image.topicIDs[$0] })
     }
 
     /// The members in an order that does not depend on hashing.

@@ -44,6 +44,38 @@ struct ShareStateTests {
         #expect(try harness.concludeChange() == Harness.initialize([0: 0, 1: 0], epoch: 3))
     }
 
+    @Test("A new topic begins at offset 0 also if the coordinator changes while it stores that start")
+    func failoverDuringFirstStart() throws {
+        let harness = try Harness.sharing()
+        try harness.createTopics([:])
+        try harness.share("a", epoch: 0, topics: ["t"])
+        try harness.createTopics(["t": 2])
+        try harness.share("a", epoch: 2)
+        try harness.concludeChange(.requestTimedOut)
+        try harness.replayShareGroup()
+        try harness.share("a", epoch: 3)
+        #expect(try harness.concludeChange() == Harness.initialize([0: 0, 1: 0], epoch: 4))
+    }
+
+    @Test(
+        "A new topic begins at offset 0 also if its last subscriber leaves first, unless its offsets are deleted",
+        arguments: [true, false])
+    func leavingBeforeFirstStart(deletesOffsets: Bool) throws {
+        let harness = try Harness.sharing()
+        try harness.createTopics([:])
+        try harness.share("a", epoch: 0, topics: ["t"])
+        try harness.createTopics(["t": 2])
+        try harness.share("a", epoch: -1)
+        try harness.replayShareGroup()
+        if deletesOffsets {
+            _ = harness.deleteShareOffsets(["t"])
+            try harness.concludeChange()
+        }
+        try harness.share("b", epoch: 0, topics: ["t"])
+        let start: Offset = deletesOffsets ? -1 : 0
+        #expect(try harness.concludeChange() == Harness.initialize([0: start, 1: start], epoch: 4))
+    }
+
     @Test("An overdue initialization is repeated in a new epoch, and its late outcome is ignored")
     func overdue() throws {
         let harness = try Harness.sharing()
@@ -161,8 +193,10 @@ struct ShareStateTests {
         #expect(harness.coordinator.groupCount == 0)
     }
 
-    @Test("A member that joins during a deletion keeps the group, and its topic is initialized afterwards")
-    func joinDuringDeletion() throws {
+    @Test(
+        "A member that joins during a deletion keeps the group, and its topic is initialized afterwards",
+        arguments: [true, false])
+    func joinDuringDeletion(failsOver: Bool) throws {
         let harness = try Harness.sharing()
         try harness.readAndLeave()
         let call = harness.send(.deleteGroup("s"))
@@ -170,8 +204,9 @@ struct ShareStateTests {
         #expect(harness.shareStateChanges.map(\.action) == [.delete(Self.both)])
         try harness.concludeChange()
         #expect(harness.codes(call) == [.nonEmptyGroup])
+        if failsOver { try harness.replayShareGroup() }
         try harness.share("b", epoch: 5)
-        #expect(try harness.concludeChange() == Harness.initialize([0: -1, 1: -1], epoch: 5))
-        #expect(try harness.share("b", epoch: 5) == .accepted("b", epoch: 6, assigned: [0, 1]))
+        #expect(try harness.concludeChange() == Harness.initialize([0: -1, 1: -1], epoch: 6))
+        #expect(try harness.share("b", epoch: 6) == .accepted("b", epoch: 7, assigned: [0, 1]))
     }
 }
