@@ -104,9 +104,13 @@ extension GroupCoordinator {
 // MARK: - The state in the share coordinators
 
 extension GroupCoordinator {
-    /// The initialized partitions; none if there is no such share group.
-    func sharePartitions(of id: GroupID) -> PartitionsByTopic {
-        self.groups[id]?.group.share?.topics.initialized ?? PartitionsByTopic()
+    /// The response to `listSharePartitions`. It is empty if there is no such share group.
+    func sharePartitions(of id: GroupID) -> GroupAnswer {
+        let image = self.environment.topics.image
+        let topics = self.groups[id]?.group.share?.currentTopics(image) ?? ShareTopics()
+        let starts = topics.all.compactMap { image.topic(id: $0) }.flatMap(topics.missingStarts)
+        let added = PartitionsByTopic(starts.filter { $0.offset == 0 }.map(\.partition))
+        return .listSharePartitions(initialized: topics.initialized, added: added)
     }
 
     /// Creates the group if it does not exist.

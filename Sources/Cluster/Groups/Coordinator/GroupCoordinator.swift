@@ -97,7 +97,7 @@ package struct GroupCoordinator: CoordinatorMachine {
             turn.answer(call, .describeShareGroup(self.describeShareGroup(GroupID(group))))
             return self.finish(turn, isImmediate: true)
         case .listSharePartitions(let group):
-            turn.answer(call, .listSharePartitions(self.sharePartitions(of: GroupID(group))))
+            turn.answer(call, self.sharePartitions(of: GroupID(group)))
         case .alterShareOffsets(let request): self.alterShareOffsets(request, call, &turn)
         case .deleteShareOffsets(let request): self.deleteShareOffsets(request, call, &turn)
         case .shareStateChanged(let group, let id, let error):

@@ -44,7 +44,7 @@ package enum GroupRequest: Equatable, Sendable {
     /// A connection was closed on which the member has sent a heartbeat.
     case shareMemberDisconnected(group: String, member: String)
     case describeShareGroup(String)
-    /// Lists the partitions for which a share group has a state in the share coordinators.
+    /// Lists the partitions for which a share group has a state in the share coordinators, or a known start.
     case listSharePartitions(String)
     case alterShareOffsets(AlterShareGroupOffsetsRequest)
     case deleteShareOffsets(DeleteShareGroupOffsetsRequest)
@@ -75,7 +75,8 @@ package enum GroupAnswer: Equatable, Sendable {
     case shareHeartbeat(ShareGroupHeartbeatResponse)
     case shareMemberDisconnected
     case describeShareGroup(ShareGroupDescribeResponse.DescribedGroup)
-    case listSharePartitions(PartitionsByTopic)
+    /// The added partitions are not initialized yet, and will begin at offset 0.
+    case listSharePartitions(initialized: PartitionsByTopic, added: PartitionsByTopic)
     case alterShareOffsets(AlterShareGroupOffsetsResponse)
     case deleteShareOffsets(DeleteShareGroupOffsetsResponse)
     case shareStateChanged

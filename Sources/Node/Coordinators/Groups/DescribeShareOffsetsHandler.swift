@@ -10,6 +10,7 @@ import Serving
 import Shares
 
 /// DescribeShareGroupOffsets, key 90, versions 0-1: the start offsets that the share coordinators have stored.
+/// Only the group's coordinator responds, because it knows where added partitions will begin.
 ///
 /// Version 1: the lag. Unlike Kafka's, it is never negative, and deleted records do not count.
 struct DescribeShareOffsetsHandler: Sendable {
@@ -59,34 +60,37 @@ struct DescribeShareOffsetsHandler: Sendable {
         if let refusal = self.calls.shareRefusal(of: group, request) {
             return completion(Draft(group, refusal.code, refusal.message))
         }
-        let image = self.calls.services.metadata.current.image
-        if let topics = wanted.topics {
-            var seen: [ExactText: Set<PartitionIndex>] = [:]
-            let results = topics.map { topic in
-                let partitions = topic.partitions.filter {
-                    seen[ExactText(topic.topicName), default: []].insert($0).inserted
-                }
-                let denial = request.denial(.topic, topic.topicName)
-                let id = denial == nil ? image.topicIDs[topic.topicName] : nil
-                return Self.result(topic.topicName, id ?? .zero, partitions, denial ?? .noError)
-            }
-            return self.read(results, of: group, initialized: nil, image, completion: completion)
-        }
         self.calls.askAdmitted(request, of: group, .listSharePartitions(group)) { reply in
             switch reply {
-            case .answer(.listSharePartitions(let partitions)):
-                let named = partitions.named(in: image).filter { request.mayList(.topic, $0.topic.name) }
-                var ends: [TopicID: PartitionIndex] = [:]
-                let results = named.map { topic, partitions in
-                    let last = partitions.max() ?? PartitionIndex(.max)
-                    ends[topic.id] = last
-                    return Self.result(
-                        topic.name, topic.id, partitions + topic.partitionIndexes.filter { $0 > last }, .noError)
-                }
-                self.read(results, of: group, initialized: ends, image, completion: completion)
+            case .answer(.listSharePartitions(let initialized, let added)):
+                let image = self.calls.services.metadata.current.image
+                let results = Self.results(wanted, or: PartitionsByTopic(initialized.all + added.all), request, image)
+                self.read(
+                    results, of: group, initialized: Set(initialized.all), added: Set(added.all), image,
+                    completion: completion)
             case .answer: preconditionFailure("the response of the coordinator has another type")
             case .refused(let error): completion(Draft(group, error))
             }
+        }
+    }
+
+    /// The partitions that a request names, or else those of the group.
+    private static func results(
+        _ wanted: Wanted, or known: PartitionsByTopic, _ request: Request, _ image: MetadataImage
+    ) -> [TopicResult] {
+        guard let topics = wanted.topics else {
+            return known.named(in: image).filter { request.mayList(.topic, $0.topic.name) }.map { topic, partitions in
+                Self.result(topic.name, topic.id, partitions, .noError)
+            }
+        }
+        var seen: [ExactText: Set<PartitionIndex>] = [:]
+        return topics.map { topic in
+            let partitions = topic.partitions.filter {
+                seen[ExactText(topic.topicName), default: []].insert($0).inserted
+            }
+            let denial = request.denial(.topic, topic.topicName)
+            let id = denial == nil ? image.topicIDs[topic.topicName] : nil
+            return Self.result(topic.topicName, id ?? .zero, partitions, denial ?? .noError)
         }
     }
 
@@ -110,10 +114,10 @@ struct DescribeShareOffsetsHandler: Sendable {
 
     /// Fills in what the share coordinators have for those of the partitions that exist.
     ///
-    /// - Parameter initialized: the last initialized partition of each topic, if known. The group begins later ones at 0.
+    /// - Parameter added: the partitions that the group will begin at offset 0.
     private func read(
-        _ topics: [TopicResult], of group: String, initialized: [TopicID: PartitionIndex]?, _ image: MetadataImage,
-        completion: @escaping @Sendable (Draft) -> Void
+        _ topics: [TopicResult], of group: String, initialized: Set<TopicIDPartition>, added: Set<TopicIDPartition>,
+        _ image: MetadataImage, completion: @escaping @Sendable (Draft) -> Void
     ) {
         let places = topics.indices.flatMap { topic in
             let known = image.topic(id: topics[topic].topicId)
@@ -126,11 +130,12 @@ struct DescribeShareOffsetsHandler: Sendable {
             var draft = Draft(group)
             draft.result.topics = topics
             for ((topic, partition), answer) in zip(places, answers) {
-                var (result, answer) = (topics[topic].partitions[partition], answer)
-                if let last = initialized?[topics[topic].topicId], result.partitionIndex > last,
-                    answer.state.startOffset < 0
-                {
-                    (answer.state.startOffset, answer.state.finishedCount) = (0, 0)
+                var result = topics[topic].partitions[partition]
+                var answer = answer
+                let id = TopicIDPartition(topicID: topics[topic].topicId, partition: result.partitionIndex)
+                if added.contains(id), answer.state.startOffset < 0 {
+                    answer.state.startOffset = 0
+                    answer.state.finishedCount = 0
                 }
                 if answer.error != .noError {
                     result.errorCode = answer.isRetriable ? .coordinatorNotAvailable : answer.error
@@ -140,7 +145,7 @@ struct DescribeShareOffsetsHandler: Sendable {
                     result.leaderEpoch = answer.state.leaderEpoch
                     let name = TopicPartition(topic: topics[topic].topicName, partition: result.partitionIndex)
                     draft.states[name] = answer.state
-                } else if initialized != nil, answer.state.stateEpoch <= 0 {
+                } else if initialized.contains(id), answer.state.stateEpoch <= 0 {
                     // Kafka has no error code for it, and its clients ignore the message.
                     result.errorMessage =
                         "Its state in \(InternalTopic.shares) is lost or just deleted. "

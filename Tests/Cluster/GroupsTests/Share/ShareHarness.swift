@@ -114,7 +114,7 @@ extension GroupHarness {
     }
 
     func initialized() throws -> [TopicIDPartition] {
-        guard case .listSharePartitions(let partitions) = try self.ask(.listSharePartitions("s")) else {
+        guard case .listSharePartitions(let partitions, _) = try self.ask(.listSharePartitions("s")) else {
             throw UnexpectedAnswer()
         }
         return partitions.all

@@ -104,6 +104,8 @@ import Testing
             $0.timeoutMs = 5000
         }
         #expect(try node.ask(growth).results.map(\.errorCode) == [.noError])
+        try node.repeating { try node.queueOffsets(of: [0, 1]) == [[-1, -1], [0, 0]] }
+        #expect(try node.queueOffsets() == [[-1, -1], [0, 0]])
         try node.joinQueue(until: [0, 1])
         #expect(try node.queueOffsets() == [[-1, -1], [0, 0]])
     }
