@@ -63,9 +63,9 @@ def orders_topic(cluster, kind):
     return name
 
 
-def sale_schema(scale=2):
+def sale_schema(logical="decimal"):
     return avro_record(
-        {"name": "total", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": scale}, "doc": MARKUP},
+        {"name": "total", "type": {"type": "bytes", "logicalType": logical, "precision": 9, "scale": 2}, "doc": MARKUP},
         {"name": "day", "type": {"type": "int", "logicalType": "date"}},
         {"name": "email", "type": ["null", "string"], "default": None}, name="Sale")
 
@@ -369,14 +369,14 @@ def test_a_record_and_its_topic_lead_to_the_fields_of_the_schema(cluster, consol
     expect(console.main.locator("pre")).to_be_visible()
 
 
-def test_a_change_of_scale_gets_a_warning_and_unchanged_lines_are_folded(cluster, console):
+def test_a_dropped_decimal_gets_a_warning_and_unchanged_lines_are_folded(cluster, console):
     register(cluster, "scaled-value", sale_schema())
     console.open("subject", name="scaled-value")
     console.click("New version")
-    console.complete("version 2", preview="is compatible", warns="scale", schema=sale_schema(scale=3))
-    expect(console.main.locator(".notice.warn")).to_contain_text("scale")
+    console.complete("version 2", preview="is compatible", warns="decimal", schema=sale_schema(logical="money"))
+    expect(console.main.locator(".notice.warn")).to_contain_text("decimal")
     differences = console.main.get_by_label("Differences")
-    expect(differences.locator("del, ins")).to_contain_text(['"scale": 2', '"scale": 3'])
+    expect(differences.locator("del, ins")).to_contain_text(['"logicalType": "decimal"', '"logicalType": "money"'])
     expect(differences).not_to_contain_text("email", use_inner_text=True)
     differences.locator("summary").last.click()
     expect(differences).to_contain_text("email", use_inner_text=True)

@@ -186,12 +186,14 @@ def test_a_topic_has_subjects_and_a_version_an_outline(node):
     assert json.loads(outline["example"]).keys() == {"a"}
 
 
-def test_a_check_warns_of_another_scale(node):
+def test_another_scale_is_refused_and_a_check_warns_of_a_dropped_one(node):
     subject = fresh()
     old, new = (avro("R", total={"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": scale}) for scale in (2, 3))
     node.registry.register(subject, old)
-    assert node.registry("POST", f"/compatibility/subjects/{subject}/versions", new) == {"is_compatible": True}
-    verdict, warning = node.shell.run(f"schemas check {subject} --file -", input=new["schema"]).stdout.splitlines()
+    assert node.registry.attempt(subject, new) == 40901
+    plain = avro("R", total="bytes")
+    assert node.registry("POST", f"/compatibility/subjects/{subject}/versions", plain) == {"is_compatible": True}
+    verdict, warning = node.shell.run(f"schemas check {subject} --file -", input=plain["schema"]).stdout.splitlines()
     assert verdict == "The schema is compatible." and warning.startswith("Warning: ") and "total" in warning
 
 

@@ -54,7 +54,7 @@ package struct AvroSchema: ParsedSchema {
         return try check.conflicts(of: CompatibilityCheck.Pair(reader: self.root, writer: writer.root))
     }
 
-    /// The changes of logical types, such as the scale of a decimal. Avro does not convert old values for them.
+    /// The compatible changes of logical types: one is dropped, or a timestamp gains or loses its zone.
     package func warnings(after older: AvroSchema) -> [String] {
         var check = CompatibilityCheck(reader: self.table.types, writer: older.table.types, budget: .steps)
         return check.warnings(of: CompatibilityCheck.Pair(reader: self.root, writer: older.root))

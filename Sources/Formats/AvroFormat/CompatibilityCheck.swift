@@ -116,6 +116,9 @@ struct CompatibilityCheck {
         guard reader.size == writer.size else {
             return "the reader's \(reader.summary) has \(reader.size) bytes, but the writer's has \(writer.size)"
         }
+        if let read = reader.logical, let written = writer.logical, !read.countsLike(written) {
+            return "the reader's \(reader.meaning) would misread the writer's \(writer.meaning)"
+        }
         try self.spend(on: reader.defaultSymbol ?? "", steps: 0)
         guard !reader.hasDefaultSymbol else { return nil }
         for symbol in writer.symbols {
@@ -155,7 +158,12 @@ struct CompatibilityCheck {
     private mutating func candidates(_ pair: Pair) throws(SchemaError) -> [[Int]] {
         let index = try self.branchIndex(of: pair.reader)
         let writer = self.writer[pair.writer]
-        guard let name = writer.name else { return [index.unnamed.filter { self.reader[$0].kind.reads(writer.kind) }] }
+        guard let name = writer.name else {
+            // A reader takes the branch of the same kind, or else the first promotion, whatever their logical types are.
+            let readers = index.unnamed.filter { self.reader[$0].kind.reads(writer.kind) }
+            let taken = readers.first { self.reader[$0].kind == writer.kind } ?? readers.first
+            return taken.map { [[$0]] } ?? []
+        }
         try self.spend(on: name.full.text, steps: 0)
         let union = self.reader[pair.reader]
         let same = union.positions[name.full].map { [union.children[$0]] }
@@ -233,7 +241,7 @@ struct CompatibilityCheck {
 
     // MARK: - Warning
 
-    /// Where the reader gives the numbers or bytes of the writer another meaning. Avro calls such schemas compatible.
+    /// Where a compatible reader drops the writer's logical type, or adds or drops its time zone.
     mutating func warnings(of root: Pair) -> [String] {
         do {
             try self.warn(root, depth: 0)

@@ -75,6 +75,14 @@ enum LogicalType: Equatable, Sendable {
         return .decimal(unscaled, scale: Int(try reader.int()))
     }
 
+    /// Whether both count in the same scale and unit. A time zone does not change the count.
+    func countsLike(_ other: LogicalType) -> Bool {
+        switch (self, other) {
+        case (.instant(let own), .localInstant(let unit)), (.localInstant(let own), .instant(let unit)): own == unit
+        default: self == other
+        }
+    }
+
     /// Connect writes the scale as text.
     private static func scale(of type: AvroType) -> Int? {
         guard let value = type.property("scale") ?? type.property("connect.parameters")?["scale"] else { return 0 }
@@ -95,10 +103,12 @@ extension AvroType {
     /// Nil unless the older type has a logical type that this type changes or drops.
     func changeOfMeaning(from older: AvroType) -> String? {
         guard older.logical != nil, older.logical != self.logical else { return nil }
-        if case .decimal(let old)? = older.logical, case .decimal(let new)? = self.logical {
-            return "the scale of the decimal changes from \(old) to \(new), so old values are read as other numbers"
-        }
-        let names = [older, self].map { ($0.logicalName ?? $0.label).excerpt }
-        return "the type changes from \(names[0]) to \(names[1]), so old values get another meaning"
+        return "the type changes from \(older.meaning) to \(self.meaning), so old values get another meaning"
+    }
+
+    /// The logical type, or else the type, for a message.
+    var meaning: String {
+        if case .decimal(let scale)? = self.logical { return "decimal with scale \(scale)" }
+        return (self.logicalName ?? self.label).excerpt
     }
 }

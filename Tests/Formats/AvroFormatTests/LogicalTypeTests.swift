@@ -123,8 +123,8 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
         #expect(throws: invalidSchema) { try schema(record("R", "a:\(money),'default':1")) }
     }
 
-    @Test("Warns when a scale or a unit changes")
-    func warns() throws {
+    @Test("Another scale or unit is incompatible")
+    func changedScale() throws {
         let old = try schema(
             record("R", "a:\(array(decimal(scale: 2)))", "t:{'type':'int','logicalType':'time-millis'}"))
         let new = try schema(
@@ -132,11 +132,27 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
                 "R", "b:['null',\(array(decimal(scale: 3)))],'aliases':['a']",
                 "t:{'type':'long','logicalType':'time-micros'}"))
         let expected = [
-            "at b[]: the scale of the decimal changes from 2 to 3, so old values are read as other numbers",
-            "at t: the type changes from time-millis to time-micros, so old values get another meaning",
+            "at b[]: the reader's decimal with scale 3 would misread the writer's decimal with scale 2",
+            "at t: the reader's time-micros would misread the writer's time-millis",
         ]
+        #expect(try new.conflicts(old) == expected)
+        #expect(try new.conflicts(new) == [])
+    }
+
+    @Test("A branch that a reader would not take does not hide another scale")
+    func changedScaleInUnion() throws {
+        let new = try schema("['string',\(decimal(scale: 3))]")
+        #expect(try new.conflicts(schema(decimal(scale: 2))).count == 1)
+        #expect(try new.conflicts(schema(decimal(scale: 3))) == [])
+    }
+
+    @Test("Warns when a logical type or a zone is dropped", arguments: ["long", "local-timestamp-millis"])
+    func warns(name: String) throws {
+        let old = try schema(record("R", "t:{'type':'long','logicalType':'timestamp-millis'}"))
+        let new = try schema(record("R", name == "long" ? "t:'long'" : "t:{'type':'long','logicalType':'\(name)'}"))
+        let expected = "at t: the type changes from timestamp-millis to \(name), so old values get another meaning"
         #expect(try new.conflicts(old) == [])
-        #expect(new.warnings(after: old) == expected)
+        #expect(new.warnings(after: old) == [expected])
         #expect(new.warnings(after: new) == [])
     }
 }
