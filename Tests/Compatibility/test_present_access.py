@@ -84,6 +84,29 @@ def test_deleting_a_user_ends_its_connections_and_tokens_and_no_others(node):
     assert [log_in(node, *login) is not None for login in logins] == [False, False, True, True]
 
 
+def test_a_new_password_ends_the_tokens_of_its_user_and_no_others(node):
+    tokens = [user_with_token(node, name)[1] for name in ("fay", "gus")]
+    connections = [log_in(node, token["id"], token["hmac"]) for token in tokens]
+    node.shell.run("users set fay --password other")
+    wait_until(lambda: not is_served(connections[0]), 10, "the connection of the token ends")
+    assert is_served(connections[1])
+    assert [log_in(node, token["id"], token["hmac"]) is not None for token in tokens] == [False, True]
+
+
+def test_applying_a_user_ends_its_tokens_only_with_another_password(node, tmp_path):
+    def logs_in_after(password, mechanisms):
+        (tmp_path / "password").write_text(password)
+        (tmp_path / "user.yaml").write_text(f"kind: User\nname: hal\npassword: {{file: password}}\nmechanisms: [{mechanisms}]\n")
+        node.shell.run("apply --set users --yes", tmp_path / "user.yaml")
+        return log_in(node, token["id"], token["hmac"]) is not None
+
+    _, token = user_with_token(node, "hal")
+    both = "SCRAM-SHA-256, SCRAM-SHA-512"
+    assert [logs_in_after("secret", mechanisms) for mechanisms in (both, "SCRAM-SHA-256", both)] == [True, True, True]
+    logs_in_after("other", both)
+    wait_until(lambda: not log_in(node, token["id"], token["hmac"]), 10, "the token ends")
+
+
 def test_deleting_a_tenant_ends_the_tokens_that_it_has_made_for_its_sub_accounts(node):
     shell, _ = user_with_token(node, "acme")
     node.shell.run("acls add --allow-principal User:acme --operation create-tokens --user-principal User:acme.reports")

@@ -39,6 +39,7 @@ extension Admin {
     }
 
     /// Creates or replaces a credential with a new salt. The cluster receives the salted password only.
+    /// A replacement ends the user's delegation tokens.
     ///
     /// - Throws: `invalidArgument` for an empty password or iterations outside of `ScramUser.iterations`, `refused`, or
     ///   the errors of `ClusterClient.request`.

@@ -12,7 +12,8 @@ extension Controller {
     /// AlterUserScramCredentials, key 51, version 0: sets and deletes SCRAM credentials (KIP-554).
     ///
     /// A user may occur only once in a request, whatever the mechanism is. The records of all successful users are
-    /// written together. The delegation tokens of a user end with its last credential.
+    /// written together. The delegation tokens of a user end with its last credential, and when one is replaced. The same
+    /// password with a new salt cannot be told from another password.
     ///
     /// - Parameter keys: computes the stored key and the server key from a salted password.
     package mutating func alterUserScramCredentials(
@@ -44,7 +45,9 @@ extension Controller {
                         .duplicateResource, "A user credential cannot be altered twice in the same request")
                 }
                 draft.append(record)
-                if draft.image.scramMechanisms(of: user).isEmpty { self.removeTokens(of: user, &draft) }
+                if self.isReplacement(record) || draft.image.scramMechanisms(of: user).isEmpty {
+                    self.removeTokens(of: user, &draft)
+                }
             } catch {
                 result.errorCode = error.code
                 result.errorMessage = error.message
@@ -61,6 +64,14 @@ extension Controller {
             }
         }
         return self.finish(draft, response, now: context.now)
+    }
+
+    /// False for a first credential, and for a request that is sent again.
+    private func isReplacement(_ record: MetadataRecord) -> Bool {
+        guard case .userScramCredential(let new) = record,
+            let old = self.image.scramCredentials[ScramCredential.Key(user: new.name, mechanism: new.mechanism)]
+        else { return false }
+        return old.storedKey != new.storedKey.array
     }
 
     private func removal(
