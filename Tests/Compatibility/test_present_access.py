@@ -138,6 +138,12 @@ def test_a_namesake_inherits_rights_only_on_request(node):
     shell.run("users set dan --password d")
 
 
+def test_removing_the_rights_of_a_deleted_user_says_so(node):
+    for line in ["users set ida --password a", "acls add --allow-principal User:ida --topic salaries", "users delete ida"]:
+        node.shell.run(line)
+    assert node.shell.run("users delete ida --remove-rights").stdout == "Removed the ACLs and roles of 'ida'.\n"
+
+
 @pytest.mark.parametrize("answer, code", [("y", 0), ("", 1)])
 def test_on_a_terminal_a_deletion_offers_to_remove_the_rights(node, answer, code):
     name = f"eve{answer}"

@@ -112,15 +112,20 @@ enum UsersCommand {
                 let deleted = try await admin.deleteScramCredentials(of: user, functions)
                 let hadRights = removesRights ? try await admin.removeRights(of: user) : false
                 guard isLenient || hadRights || !deleted.isEmpty else { throw self.missing(user) }
-                return deleted
+                return (deleted: deleted, hadRights: hadRights)
             }
         }
-        let lines = outcomes.filter { $0.value?.isEmpty == false }.map {
-            "Deleted the password of user '\($0.subject)' for \(self.text($0.value ?? []))."
+        var lines: [String] = []
+        for outcome in outcomes {
+            guard let (deleted, hadRights) = outcome.value else { continue }
+            if !deleted.isEmpty {
+                lines.append("Deleted the password of user '\(outcome.subject)' for \(self.text(deleted)).")
+            }
+            if hadRights { lines.append("Removed the ACLs and roles of '\(outcome.subject)'.") }
         }
-        let values = outcomes.map { self.json($0.subject, $0.value ?? [], $0.error) }
+        let values = outcomes.map { self.json($0.subject, $0.value?.deleted ?? [], $0.error) }
         AdminOutput.show(.array(values), or: lines, parsed, terminal)
-        for outcome in outcomes where !removesRights && outcome.value?.isEmpty == false {
+        for outcome in outcomes where !removesRights && outcome.value?.deleted.isEmpty == false {
             try self.offerRemoval(ofRightsOf: outcome.subject, parsed, terminal)
         }
         return AdminOutput.finish(outcomes, terminal)
