@@ -333,10 +333,13 @@ extension Registry {
 
     /// Takes over parts of another registry as they are, whatever the modes and levels are. All are taken, or none.
     ///
-    /// - Parameter highestIDs: by context, the highest id that the other registry has handed out.
+    /// - Parameters:
+    ///   - highestIDs: by context, the highest id that the other registry has handed out.
+    ///   - basis: the state in which the caller has looked for reused ids. A deletion since then frees no id.
     /// - Returns: as the value, how many versions and configs are new or have changed.
     package func take(
-        _ versions: [Imported], configs: [Subject: RegistrySettings] = [:], highestIDs: [ExactText: Int32] = [:]
+        _ versions: [Imported], configs: [Subject: RegistrySettings] = [:], highestIDs: [ExactText: Int32] = [:],
+        checkedAgainst basis: Registry? = nil
     ) throws(RegistryError) -> Change<(versions: Int, configs: Int)> {
         var draft = self
         var records: [RegistryRecord] = []
@@ -353,6 +356,7 @@ extension Registry {
         for (key, version, schema) in versions {
             let id = SchemaKey(version.id, in: key.subject.context)
             try key.subject.checkName()
+            try basis?.checkIsFree(id, for: schema)
             try draft.checkIsFree(id, for: schema)
             try draft.checkIsFree(key, for: version.id)
             let new = draft[id] == nil ? [draft.reservation(of: id), .schema(id, schema)] : []

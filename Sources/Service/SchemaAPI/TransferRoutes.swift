@@ -179,8 +179,9 @@ struct TransferRoutes: Sendable {
                     try self.access.catalog.identified(call[versions], after: registry)
                 }
                 let faults = try await call.compute { ImportFaults(of: imported, after: registry) }
-                let decide = { @Sendable [foreign] (registry: Registry) throws(RegistryError) in
-                    try registry.take(imported, configs: foreign.configs, highestIDs: foreign.highestIDs)
+                let decide = { @Sendable [foreign] (latest: Registry) throws(RegistryError) in
+                    try latest.take(
+                        imported, configs: foreign.configs, highestIDs: foreign.highestIDs, checkedAgainst: registry)
                 }
                 let reused = imported.map { SchemaKey($0.version.id, in: $0.key.subject.context) }.filter {
                     registry[$0] == nil && $0.id <= registry.highestID(in: $0.context)

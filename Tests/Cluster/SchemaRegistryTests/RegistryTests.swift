@@ -243,6 +243,20 @@ struct RegistryTests {
         #expect(try harness.register(1, under: "a") == [4, 21])
     }
 
+    @Test("A deletion during an import frees the id for the same schema only")
+    func deletionDuringImport() throws {
+        func version(_ number: UInt64) -> Registry.Imported {
+            (VersionKey(Subject("b"), 1), SubjectVersion(1, id: 1), RegistryHarness.schema(number))
+        }
+        var harness = RegistryHarness()
+        #expect(try harness.register(7, under: "a") == [1, 1])
+        let basis = harness.registry
+        try harness.delete("a")
+        try harness.delete("a", permanently: true)
+        #expect(throws: refusal(.notPermitted)) { try harness.registry.take([version(8)], checkedAgainst: basis) }
+        #expect(try harness.registry.take([version(7)], checkedAgainst: basis).value.versions == 1)
+    }
+
     @Test("An account that fills its share leaves room for others")
     func shares() throws {
         var harness = RegistryHarness()
