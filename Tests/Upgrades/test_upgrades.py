@@ -5,6 +5,7 @@ scripts/upgrades.sh runs these tests. The steps are those of docs/upgrading.md.
 
 import contextlib
 import http.server
+import itertools
 import json
 import re
 import threading
@@ -20,7 +21,7 @@ from mirrors import Broker, apus_node
 from mixed_cluster import NODES, MixedCluster
 from oauth import Issuer
 from records import consume, deliver, produce, read_to_end
-from registries import Registry, avro
+from registries import Registry, avro, compact
 
 RELEASES = re.findall(r"^## (.*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)[1:]
 BEFORE_ROLES_AND_SIGN_ON = pytest.mark.parametrize("cluster", ["0.3.0", "0.2.0", "0.1.0"], indirect=True)
@@ -304,6 +305,62 @@ def test_a_role_gets_members_only_after_the_last_node_is_upgraded(cluster):
 
     wait_until(lambda: shell.run("roles add readers User:alice", code=None).returncode == 0, 20, "alice is added", 0.5)
     wait_until(lambda: all("guarded" in cluster.topics(node, "alice") for node in NODES), 20, "alice sees the topic", 0.2)
+
+
+@pytest.mark.parametrize("cluster", ["0.4.0"], indirect=True)
+def test_schemas_are_imported_throughout_and_reused_ids_need_consent_after_the_last_node(cluster):
+    def run(node, program):
+        cluster.leave(node)
+        cluster.programs[node] = program
+        cluster.resume(node)
+
+    def partition():
+        return cluster.topics(0)["__apus_schemas"][0]
+
+    def is_led_by(node):
+        cluster.shell(cluster.new).run("leaders elect", code=None)
+        return partition()["LeaderId"] == node
+
+    def new_version():
+        number = next(numbers)
+        return {"subject": f"s{number}", "version": 1, "id": number} | avro(f"S{number}")
+
+    def post(node, **body):
+        return Registry(cluster, node=node).await_leader().request("POST", "/apus/v1/schemas/import", body)[0]
+
+    def import_reserved(node):
+        """As a mirror of 0.4.0 does: it reserves the id first, so the id looks used, and it cannot consent."""
+        version = new_version()
+        assert post(node, highest_ids={".": version["id"]}) == 200
+        return post(node, versions=[version])
+
+    def import_with(program):
+        version = new_version()
+        key = {"keytype": "SCHEMA", "subject": version["subject"], "version": 1, "magic": 1}
+        produce(cluster.settings("admin"), "_schemas", [{"key": compact(key), "value": compact(version), "partition": 0}])
+        assert cluster.shell(program).json("schemas import --execute")["versions"] == 1
+        assert [Registry(cluster, node=node).get(f"/schemas/ids/{version['id']}")["schema"] for node in NODES] == [version["schema"]] * 3
+
+    numbers = itertools.count(1)
+    for node in NODES:
+        cluster.configure(node, ["apus.schema.registry.enable=true"])
+        run(node, cluster.old)
+    Registry(cluster).await_leader()
+    cluster.shell(cluster.old).run("topics create --topic _schemas --partitions 1 --config cleanup.policy=compact")
+    await_topics(cluster, lambda known: {"_schemas", "__apus_schemas"} <= known.keys(), "both topics of schemas exist")
+    leader, first, last = partition()["ReplicaNodes"]
+
+    # The registry's leader runs the earlier release, and then this one.
+    for upgraded in first, leader:
+        run(upgraded, cluster.new)
+        wait_until(lambda: is_led_by(leader), 30, f"node {leader} leads the registry", 1)
+        assert [import_reserved(node) for node in NODES] == [200] * 3
+        for program in cluster.old, cluster.new:
+            import_with(program)
+
+    run(last, cluster.new)
+    wait_until(lambda: import_reserved(last) == 409, 20, "an id that looks used needs consent", 0.5)
+    import_with(cluster.new)
 
 
 @pytest.fixture
