@@ -244,7 +244,7 @@ def test_an_edit_has_readable_values_and_keeps_the_branches_of_unions(cluster, c
     schema = record("Event", kind=[record("Paid", total=money), record("Refunded", total=money)], tip=["double", money], huge=money,
                     days=["null", {"type": "map", "values": {"type": "array", "items": {"type": "int", "logicalType": "date"}}}],
                     rate=record("io.debezium.data.VariableScaleDecimal", scale="int", value="bytes"))
-    event = {"kind": {"Refunded": {"total": 125.94}}, "tip": {"bytes": 0.25}, "huge": "x" * 129,
+    event = {"kind": {"Refunded": {"total": 125.94}}, "tip": {"bytes": 0.25}, "huge": "\x01" * 129,
              "days": {"map": {"map": ["2027-01-04"]}}, "rate": 1.125}
     name = topic(cluster)
     register(cluster, f"{name}-value", json.dumps(schema))
