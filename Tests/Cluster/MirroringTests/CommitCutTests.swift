@@ -66,6 +66,24 @@ struct CommitCutTests {
         #expect(released(early, late, stage(2, times: [], open: [7])) == [0, 0, 0])
     }
 
+    @Test("an endless chain of guessed transactions holds up only its last half second")
+    func chain() {
+        // A producer's second marker follows the first one of the next producer.
+        var times: [[Timestamp]] = [[], []]
+        var producers: [[ProducerID]] = [[], []]
+        for index in 0..<100 {
+            for (side, delay) in [(index % 2, 0), (1 - index % 2, 15)] {
+                let time = Timestamp(Int64(10 * index + delay))
+                let position = times[side].count { $0 < time }
+                times[side].insert(time, at: position)
+                producers[side].insert(ProducerID(Int64(index)), at: position)
+            }
+        }
+        let first = stage(0, times: times[0], producers: producers[0])
+        let second = stage(1, times: times[1], producers: producers[1])
+        #expect(released(first, second, stage(2, times: [], open: [99])) == [47, 48, 0])
+    }
+
     @Test("a backlog is released up to the newest marker of a full stage")
     func backlog() {
         #expect(released(stage(0, times: [100, 200], state: .full), stage(1, times: [100, 200, 300])) == [2, 2])

@@ -25,6 +25,8 @@ package struct CommitCut {
 
     /// Kafka's leaders write the markers of one transaction within this time, unless one fails.
     private static let spreadMillisecondsMax: Int64 = 20
+    /// Guessed groups of busy producers overlap without end. So a guess holds only this long before a group that waits.
+    private static let guessMillisecondsMax: Int64 = 500
 
     /// - Parameters:
     ///   - stages: those of all partitions, each current or full.
@@ -46,8 +48,8 @@ package struct CommitCut {
         }
     }
 
-    /// Apus gives all markers of a transaction one time, so any two times can be separated. With Kafka they differ, so
-    /// markers stay together unless their epochs, a long pause or a repeated partition show a second transaction.
+    /// Apus gives all markers of a transaction one time, but Kafka does not. So markers stay together unless their epochs,
+    /// a long pause or a repeated partition show a second transaction.
     private mutating func groupMarkers() {
         var markers: [Marker] = []
         for (index, stage) in self.stages.enumerated() {
@@ -79,10 +81,9 @@ package struct CommitCut {
     }
 
     /// The producer's next group.
-    private func successor(of group: Int) -> Int? {
+    private static func successor(of group: Int, in groups: [[Marker]]) -> Int? {
         let next = group + 1
-        return next < self.groups.count && self.groups[next][0].commit.producer == self.groups[group][0].commit.producer
-            ? next : nil
+        return next < groups.count && groups[next][0].commit.producer == groups[group][0].commit.producer ? next : nil
     }
 
     /// The groups of which a current partition may lack a record or a marker.
@@ -93,7 +94,7 @@ package struct CommitCut {
         var unproven: [Int] = []
         var hasLaterMarker = false
         for (index, group) in self.groups.enumerated().reversed() {
-            if self.successor(of: index) == nil { hasLaterMarker = false }
+            if Self.successor(of: index, in: self.groups) == nil { hasLaterMarker = false }
             guard !hasLaterMarker else { continue }
             let last = group[group.count - 1].commit
             let seen = group.filter { $0.commit.offset <= before[$0.stage]?.commits.last?.offset ?? .unknown }
@@ -119,7 +120,8 @@ package struct CommitCut {
         return self.groups.indices.filter { index in
             let last = self.groups[index][self.groups[index].count - 1].commit
             guard open[last.producer] != nil else { return last.time > horizon }
-            return self.successor(of: index).map { self.groups[$0][0].commit.time > horizon } ?? true
+            guard let next = Self.successor(of: index, in: self.groups) else { return true }
+            return self.groups[next][0].commit.time > horizon
         }
     }
 
@@ -133,17 +135,29 @@ package struct CommitCut {
 
     /// How many commits each stage can append while these groups wait.
     private func releasableCounts(without waiting: [Int]) -> [Int] {
+        let oldest: Timestamp = waiting.map { self.groups[$0][0].commit.time }.min() ?? 0
+        var groups: [[Marker]] = []
+        var starts: [Int] = []
+        for group in self.groups {
+            starts.append(groups.count)
+            let last = group[group.count - 1].commit
+            if last.hasOwnEpoch || oldest - last.time <= Self.guessMillisecondsMax {
+                groups.append(group)
+            } else {
+                groups += Dictionary(grouping: group, by: \.commit.time).sorted { $0.key < $1.key }.map(\.value)
+            }
+        }
         var owners: [[Int]] = self.stages.map { Array(repeating: 0, count: $0.commits.count) }
-        for (index, group) in self.groups.enumerated() {
+        for (index, group) in groups.enumerated() {
             for marker in group { owners[marker.stage][marker.position] = index }
         }
         var counts: [Int] = owners.map(\.count)
-        var pending = waiting
+        var pending: [Int] = waiting.map { starts[$0] }
         var held: Set<Int> = []
         while let group = pending.popLast() {
             guard held.insert(group).inserted else { continue }
-            if let next = self.successor(of: group) { pending.append(next) }
-            for marker in self.groups[group] where marker.position < counts[marker.stage] {
+            if let next = Self.successor(of: group, in: groups) { pending.append(next) }
+            for marker in groups[group] where marker.position < counts[marker.stage] {
                 pending += owners[marker.stage][marker.position..<counts[marker.stage]]
                 counts[marker.stage] = marker.position
             }
