@@ -208,6 +208,23 @@ struct LinkCopyTests {
         #expect(driver.response.stages.map(\.state) == [.behind])
     }
 
+    @Test("a long first copy takes no part in the rounds until it has come near the source's end")
+    func firstCopy() throws {
+        let driver = Driver()
+        driver.machine.stagesCommits = true
+        driver.findLeader()
+        driver.ask(round: 1)
+        func commit(at offset: Offset, end: Offset) throws -> [String] {
+            let bytes = try transactional(offset, producer: 5) + transactional(offset + 1, producer: 5, isMarker: true)
+            return driver.receive(fetched(sourceAnswer(bytes, end: end)))
+        }
+        #expect(try commit(at: 0, end: 10_001) == ["append 0..<2", "fetch 2"])
+        #expect(driver.response.stages.map(\.state) == [.current])
+        #expect(try commit(at: 2, end: 10_001) == ["append 2..<3", "fetch 4"])
+        #expect(try commit(at: 4, end: 50_000) == ["fetch 6"])
+        #expect(driver.response.stages.map(\.state) == [.behind])
+    }
+
     @Test("during a failover, only the failover releases commits")
     func freeze() throws {
         let driver = try staging()

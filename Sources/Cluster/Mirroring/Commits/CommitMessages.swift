@@ -22,7 +22,7 @@ package struct StagedCommit: Equatable, Sendable {
 package struct StageReport: Equatable, Sendable {
     package enum State: String, CaseIterable, Sendable {
         case behind
-        /// It has fetched all that the source had when the round began.
+        /// It has fetched all that the source had when the round began, or it is a long first copy.
         case current
         /// It fetches no more until commits are released.
         case full

@@ -41,6 +41,9 @@ struct CopiedPartition {
     var stage = CommitStage()
     /// The source's end, as of a fetch that was sent in the present round of commits.
     var roundEnd: Offset?
+    /// Whether a first copy is still far from the source's end. It then neither stages commits nor holds up those of other
+    /// partitions, because it can take hours, in which the source's retention would pass the copies that wait.
+    private(set) var isInBacklog = false
 
     var isReadingTail = false
     private(set) var isAppending = false
@@ -63,6 +66,8 @@ struct CopiedPartition {
     /// Without a stored start, a first answer within this time is where the copy begins. Otherwise each failback that copies
     /// a topic with retention anew would be a finding. It allows for the creation of many logs, and for different clocks.
     private static let firstAnswerMillisecondsMax: Int64 = 60_000
+    /// A first copy with no more offsets left takes part in the rounds of commits.
+    private static let stagedLagMax: Int64 = 10_000
 
     init(_ id: CopyID, mirror: MirrorTopic, rules: CopyRules, time: Timestamp) {
         self.id = id
@@ -176,7 +181,9 @@ struct CopiedPartition {
             self.answeredAt = askedAt
             self.isAnswered = true
         }
+        let isFirstCopy = self.isInBacklog || self.copy.sourceEnd == nil && self.copy.endOffset == 0
         let action = self.copy.answered(answer, self.rules, scratch: view.scratch, now: view.now, time: view.time)
+        self.isInBacklog = isFirstCopy && (self.copy.sourceEnd ?? 0) - self.copy.position > Self.stagedLagMax
         if self.copy.phase == .copying { self.isKnownCopy = true }
         return action
     }
@@ -259,6 +266,11 @@ struct CopiedPartition {
         effects.append(.followStart(start, of: self.id))
     }
 
+    /// Whether these batches must pass the stage.
+    func needsStage(for batches: MirroredBatches, stagesCommits: Bool) -> Bool {
+        !self.stage.isEmpty || stagesCommits && batches.hasMarkers && !self.isInBacklog
+    }
+
     mutating func addToStage(
         _ batches: MirroredBatches, bytesMax: Int, _ view: some CopyView, effects: inout [CopyEffect]
     ) {
@@ -328,13 +340,12 @@ struct CopiedPartition {
         if self.roundEnd == nil, isFresh, self.isAnswered, self.copy.phase == .copying {
             self.roundEnd = self.copy.sourceEnd
         }
-        var report = StageReport(id: self.id.partition, leaderEpoch: self.id.leaderEpoch, state: .behind)
+        var report = StageReport(id: self.id.partition, leaderEpoch: self.id.leaderEpoch, state: .current)
+        guard !self.isInBacklog else { return report }
         if self.stage.hasReleased {
             report.state = .refused
-        } else if let end = self.roundEnd, self.copy.endOffset >= end {
-            report.state = .current
-        } else if self.stage.isFull {
-            report.state = .full
+        } else if self.copy.endOffset < self.roundEnd ?? Offset(.max) {
+            report.state = self.stage.isFull ? .full : .behind
         }
         report.commits = self.stage.commits
         report.openProducers = self.stage.openEpochs(after: log).keys.sorted()

@@ -132,7 +132,7 @@ extension LinkCopy {
         {
             let problem = self.schemas.problems[name]
             self.partitions[name]?.problem = problem
-        } else if self.stagesCommits && batches.hasMarkers || self.partitions[name]?.stage.isEmpty == false {
+        } else if self.partitions[name]?.needsStage(for: batches, stagesCommits: self.stagesCommits) == true {
             let bytesMax = CommitStage.bytesMax(stagedBytes: self.commits.stagedBytes)
             let before = self.stagedBytes(of: name)
             self.partitions[name]?.addToStage(batches, bytesMax: bytesMax, view, effects: &self.effects)
