@@ -115,5 +115,7 @@ struct CommitCutTests {
         #expect(rounds.obstacle(now: start + .seconds(5))?.id == partition(1))
         #expect(receive(stage(1, times: [100])) == 2)
         #expect(rounds.obstacle(now: start + .seconds(5)) == nil)
+        _ = rounds.received([], partitions: [], now: start + .seconds(5))
+        #expect(rounds.request == CommitRequest(.rounds, link: 1))
     }
 }

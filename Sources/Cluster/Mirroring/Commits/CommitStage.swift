@@ -21,7 +21,7 @@ struct CommitStage {
     private(set) var lastBatch = ByteSlice.empty
     /// The open transactions at the end of the stage.
     private var open: [ProducerID: ProducerEpoch] = [:]
-    /// Nil until the partition has had a commit.
+    /// The limit when a commit was last staged. It also limits the next fetch.
     private(set) var bytesMax: Int?
 
     /// Bounds a report.

@@ -255,6 +255,9 @@ struct CopiedPartition {
     mutating func append(_ batches: MirroredBatches, effects: inout [CopyEffect]) {
         precondition(self.copy.phase == .copying, "records are appended before the logs were compared")
         precondition(!self.isAppending, "another append is in flight")
+        precondition(self.stage.isEmpty, "records overtake the stage")
+        // Its limit would keep the fetches small.
+        self.stage = CommitStage()
         self.isAppending = true
         self.announceStart(effects: &effects)
         effects.append(.append(batches, to: self.id, after: self.copy.endOffset))

@@ -25,6 +25,7 @@ extension LinkCopy {
             for name in Array(self.partitions.keys) { self.partitions[name]?.roundEnd = nil }
         }
         if !request.releases.isEmpty { self.commits.releases = request.releases }
+        guard self.commits.stagedBytes > 0 else { return }
         let released = Dictionary(request.releases.map { ($0.id, $0.lastOffset) }, uniquingKeysWith: max)
         for name in self.partitions.filter({ !$0.value.stage.isEmpty }).keys.sorted() {
             if let id = self.partitions[name]?.id.partition, let offset = released[id] {
@@ -39,6 +40,7 @@ extension LinkCopy {
         var response = CommitResponse()
         guard !self.ignores(request, now: view.now) else { return response }
         if request.purpose == .failover { response.releases = self.commits.releases }
+        guard request.round != nil || self.commits.stagedBytes > 0 else { return response }
         for (name, partition) in self.partitions where request.round != nil || !partition.stage.isEmpty {
             guard let log = view.log(of: partition.id) else { continue }
             let isFresh = partition.route.flatMap { self.lines[$0.leader]?.freshness } == .answered

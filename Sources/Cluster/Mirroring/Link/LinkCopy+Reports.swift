@@ -17,7 +17,7 @@ extension LinkCopy {
     package mutating func settle(_ view: some CopyView) {
         for name in self.partitions.keys.sorted() {
             self.settle(name, view)
-            self.drain(name, view)
+            if self.commits.stagedBytes > 0 { self.drain(name, view) }
         }
     }
 
