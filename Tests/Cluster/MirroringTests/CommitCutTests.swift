@@ -98,6 +98,22 @@ struct CommitCutTests {
         #expect(released(first, stage(1, times: [], open: [7])) == [0, 0])
     }
 
+    @Test("the offsets of groups advance although some commit is always staged")
+    func heldOffsets() {
+        var held = HeldOffsets()
+        func exchange(_ offset: Offset, staged: Range<Int>) -> Offset? {
+            var response = CommitResponse()
+            response.stages = [stage(0, times: [100, 200, 300, 400])]
+            response.stages[0].commits = Array(response.stages[0].commits[staged])
+            let name = TopicPartition(topic: "t", partition: 0)
+            return held.exchange(["g": [name: GroupPosition(offset)]], behind: [response])["g"]?[name]?.offset
+        }
+        #expect(exchange(10, staged: 0..<2) == nil)
+        #expect(exchange(20, staged: 1..<3) == nil)
+        #expect(exchange(30, staged: 2..<3) == 10)
+        #expect(exchange(40, staged: 3..<4) == 30)
+    }
+
     @Test("a round waits for each partition and its present leader, and names the one that it waits for")
     func rounds() {
         var rounds = CommitRounds(link: 1, firstRound: 0)

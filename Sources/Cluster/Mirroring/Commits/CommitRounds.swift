@@ -47,7 +47,9 @@ package struct CommitRounds: Sendable {
         guard stages.contains(where: { !$0.commits.isEmpty }) else {
             self.doubt = nil
             self.beganAt = now
-            if now - self.lastCommitAt >= Self.idleAfter { self.request = CommitRequest(.rounds, link: self.request.link) }
+            if now - self.lastCommitAt >= Self.idleAfter {
+                self.request = CommitRequest(.rounds, link: self.request.link)
+            }
             return self.request.round == nil ? Self.idlePause : Self.roundPause
         }
         self.lastCommitAt = now

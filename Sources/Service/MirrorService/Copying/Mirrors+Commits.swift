@@ -13,18 +13,18 @@ extension Mirrors {
         return responses.sorted { $0.key < $1.key }.map(\.value)
     }
 
-    /// Waits for a short time until the commits that are staged now are released. Returns whether they are.
-    func awaitCommits(of link: MirrorLink) async -> Bool {
-        guard self.image.stagesCommits else { return true }
+    /// Waits for a short time until the commits that are staged now are released. Returns the stages if they are not.
+    func awaitCommits(of link: MirrorLink) async -> [CommitResponse]? {
+        guard self.image.stagesCommits else { return nil }
         let request = CommitRequest(.look, link: link.id)
         let deadline = self.now + .seconds(2)
         let first = await self.send(request)
         var latest = first
         while latest.contains(where: { $0.holds(anyOf: first) }) {
-            guard self.now < deadline, await self.pause(for: .milliseconds(50)) else { return false }
+            guard self.now < deadline, await self.pause(for: .milliseconds(50)) else { return latest }
             latest = await self.send(request)
         }
-        return true
+        return nil
     }
 
     /// Stops further releases, and has every broker append those that any has got. Returns the topics that could not.

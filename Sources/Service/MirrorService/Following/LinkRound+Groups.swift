@@ -48,16 +48,11 @@ extension LinkRound {
             isReversal: self.isReversal)
         let (groups, isWhole) = await self.listGroups(on: source.brokers.keys.sorted())
         var related: Set<String> = []
-        var areCommitsHeld = false
-        for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
-            let part = groups[start...].prefix(Self.groupsAtOnce)
-            let read = await part.concurrentMap { (group: $0, positions: await copier.read($0)) }
-            // A transaction may have committed these offsets, and a failover would abort its staged records.
-            if !areCommitsHeld, !copier.isLast { areCommitsHeld = await !self.mirrors.awaitCommits(of: self.link) }
-            let outcomes = await read.concurrentMap { [kind, areCommitsHeld] in
-                await copier.copy($0.group, $0.positions, kind: kind, areCommitsHeld: areCommitsHeld)
-            }
-            for (group, outcome) in zip(part, outcomes) {
+        let read = await self.readOffsets(of: groups, copier)
+        for start in stride(from: 0, to: read.count, by: Self.groupsAtOnce) {
+            let part = read[start...].prefix(Self.groupsAtOnce)
+            let outcomes = await part.concurrentMap { [kind] in await copier.copy($0, kind: kind) }
+            for (group, outcome) in zip(part.map(\.group), outcomes) {
                 switch outcome {
                 case .unrelated: continue
                 case .equal where self.kind == .dryRun: self.foundGroups.append(group.listed.id)
@@ -76,6 +71,31 @@ extension LinkRound {
         if isWhole, self.copiesQueues, self.kind != .dryRun || self.link.formerIDs.isEmpty {
             try await self.copyGroupConfigs(of: groups.map(\.listed.id), related: related)
         }
+    }
+
+    /// The source's offsets, or those of an earlier round while commits are staged for long.
+    private mutating func readOffsets(of groups: [SourceGroup], _ copier: GroupCopier) async -> [SourceOffsets] {
+        var read: [SourceOffsets] = []
+        for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
+            read += await groups[start...].prefix(Self.groupsAtOnce).concurrentMap { await copier.read($0) }
+        }
+        guard !read.isEmpty, !copier.isLast, let stages = await self.mirrors.awaitCommits(of: self.link) else {
+            self.memory.heldOffsets = HeldOffsets()
+            return read
+        }
+        var offsets: HeldOffsets.Offsets = [:]
+        for entry in read where !entry.group.listed.isShareGroup {
+            if case .success(let positions) = entry.positions { offsets[entry.group.listed.id] = positions }
+        }
+        let released = self.memory.heldOffsets.exchange(offsets, behind: stages)
+        for index in read.indices {
+            if let positions = released[read[index].group.listed.id] {
+                read[index].positions = .success(positions)
+            } else {
+                read[index].isHeld = true
+            }
+        }
+        return read
     }
 
     /// Our groups for which the source shows no offsets. It may have deleted them, so that they read again.
@@ -145,6 +165,13 @@ private struct SourceGroup: Sendable {
     var isUndisputed = false
 }
 
+private struct SourceOffsets: Sendable {
+    let group: SourceGroup
+    var positions: Result<[TopicPartition: GroupPosition], ClientError>
+    /// See `HeldOffsets`.
+    var isHeld = false
+}
+
 /// Copies the offsets of single groups.
 private struct GroupCopier: Sendable {
     let clients: LinkClients
@@ -173,24 +200,23 @@ private struct GroupCopier: Sendable {
         let rows: [JSONValue]?
     }
 
-    typealias Positions = Result<[TopicPartition: GroupPosition], ClientError>
-
-    func read(_ group: SourceGroup) async -> Positions {
+    func read(_ group: SourceGroup) async -> SourceOffsets {
         do throws(ClientError) {
-            return .success(try await self.positions(of: group))
+            return SourceOffsets(group: group, positions: .success(try await self.positions(of: group)))
         } catch {
-            return .failure(error)
+            return SourceOffsets(group: group, positions: .failure(error))
         }
     }
 
-    func copy(_ found: SourceGroup, _ read: Positions, kind: LinkRound.Kind, areCommitsHeld: Bool) async -> Outcome {
+    func copy(_ read: SourceOffsets, kind: LinkRound.Kind) async -> Outcome {
+        let found = read.group
         let group = found.listed
         func omitted(_ reason: String, isFault: Bool = false) -> Outcome {
             .omitted(Omission(.group, group.id, reason, isFault: isFault))
         }
         var side = "the source"
         do throws(ClientError) {
-            let source = try read.get()
+            let source = try read.positions.get()
             guard source.contains(where: { self.ends[$0.key] != nil && $0.value.offset >= 0 }) else {
                 return .unrelated
             }
@@ -204,7 +230,7 @@ private struct GroupCopier: Sendable {
             side = "this cluster"
             var ours = try await self.ownPositions(of: group.id)
             // Without any offset, the group would begin at the end.
-            if areCommitsHeld, !ours.isEmpty { return omitted("its offsets wait for the commits of transactions") }
+            if read.isHeld, !ours.isEmpty { return omitted("its offsets wait for the commits of transactions") }
             var copy = GroupCopy(source: source, ours: ours, ends: self.ends)
             if !copy.rewinds.isEmpty {
                 // Another round may have copied newer offsets meanwhile. Only a read after ours shows a step back.

@@ -18,6 +18,7 @@ struct LinkRound {
         var omittedConfigs: [String: [Omission]] = [:]
         var schemas = SchemaCopy()
         var lateWrites = LateWrites()
+        var heldOffsets = HeldOffsets()
     }
 
     enum Kind {
