@@ -262,8 +262,7 @@ struct CompatibilityCheck {
         } else if self.reader[pair.reader].kind == .union {
             let branches = try self.candidates(pair).joined()
             try self.budget.spend(branches.count)
-            let unpromoted = branches.first(where: { self.reader[$0].kind == self.writer[pair.writer].kind })
-            guard let branch = unpromoted ?? branches.first else { return }
+            guard let branch = branches.first else { return }
             try self.warn(Pair(reader: branch, writer: pair.writer), depth: depth + 1)
         } else if try self.mismatch(pair) == nil {
             if let change = self.reader[pair.reader].changeOfMeaning(from: self.writer[pair.writer]) {

@@ -139,6 +139,22 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
         #expect(try new.conflicts(new) == [])
     }
 
+    @Test(
+        "A logical type may be added, dropped or renamed, and a precision may change",
+        arguments: [
+            ("'string'", "{'type':'string','logicalType':'uuid'}"),
+            ("'long'", "{'type':'long','logicalType':'timestamp-millis'}"),
+            ("{'type':'int','logicalType':'date'}", "{'type':'int','connect.name':'io.debezium.time.Date'}"),
+            (
+                "{'type':'bytes','logicalType':'decimal','precision':9,'scale':2}",
+                "{'type':'bytes','logicalType':'decimal','precision':18,'scale':2}"
+            ),
+        ])
+    func harmlessChange(old: String, new: String) throws {
+        #expect(try schema(new).conflicts(schema(old)) == [])
+        #expect(try schema(old).conflicts(schema(new)) == [])
+    }
+
     @Test("A branch that a reader would not take does not hide another scale")
     func changedScaleInUnion() throws {
         let new = try schema("['string',\(decimal(scale: 3))]")
