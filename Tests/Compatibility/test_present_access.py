@@ -84,9 +84,10 @@ def test_deleting_a_user_ends_its_connections_and_tokens_and_no_others(node):
     assert [log_in(node, *login) is not None for login in logins] == [False, False, True, True]
 
 
-def test_a_new_password_ends_the_tokens_of_its_user_and_no_others(node):
+def test_a_new_password_ends_the_tokens_of_its_user_and_the_same_one_does_not(node):
     tokens = [user_with_token(node, name)[1] for name in ("fay", "gus")]
     connections = [log_in(node, token["id"], token["hmac"]) for token in tokens]
+    node.shell.run("users set gus --password secret")
     node.shell.run("users set fay --password other")
     wait_until(lambda: not is_served(connections[0]), 10, "the connection of the token ends")
     assert is_served(connections[1])

@@ -17,17 +17,7 @@ extension Admin {
             "partition": .integer(Int64(partition.partition.rawValue)), "jobs": .array(rows ?? []),
             "from": .integer(offsets.lowerBound.rawValue), "to": .integer(offsets.upperBound.rawValue),
         ])
-        var request = CommandRequest()
-        request.method = "POST"
-        request.path = FailedJobs.commandPath
-        request.body = ByteSlice(Array(body.text.utf8))
-        let response: CommandResponse
-        do throws(ClientError) {
-            response = try await self.cluster.request(request, timeout: self.timeout)
-        } catch {
-            if error.code == .unsupported { return nil }
-            throw error
-        }
+        guard let response = try await self.post(body, to: FailedJobs.commandPath) else { return nil }
         let json = JSONValue(response.body.array)
         guard response.status == 503 else { return response.status == 200 ? json?["jobs"]?.array : nil }
         throw ClientError.refused(

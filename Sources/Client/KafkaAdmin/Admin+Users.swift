@@ -19,6 +19,15 @@ package struct ScramUser: Hashable, Sendable {
     package static let iterations: ClosedRange<Int32> = 4096...16_384
 }
 
+/// The result of comparing a password with a credential.
+package enum PasswordMatch: Equatable, Sendable {
+    case same(salt: [UInt8])
+    /// Also if the credential does not exist.
+    case different
+    /// The cluster does not compare passwords, or not for this client.
+    case unknown
+}
+
 extension Admin {
     /// All users with SCRAM credentials, sorted by name.
     package func scramUsers() async throws(ClientError) -> [ScramUser] {
@@ -38,8 +47,29 @@ extension Admin {
         }.sorted { ExactText($0.name) < ExactText($1.name) }
     }
 
-    /// Creates or replaces a credential with a new salt. The cluster receives the salted password only.
-    /// A replacement ends the user's delegation tokens.
+    /// Compares a password with a user's credential, without sending the password.
+    ///
+    /// - Throws: the errors of `ClusterClient.request`, except for `unsupported`.
+    package func compareScramCredential(
+        of user: String, _ function: ScramFunction, password: String
+    ) async throws(ClientError) -> PasswordMatch {
+        guard let challenge = try await self.compare(fingerprint: "", of: user, function) else { return .unknown }
+        let iterations = Int32(clamping: challenge["iterations"]?.integer ?? 0)
+        guard let text = challenge["salt"]?.string, let salt = Base64.decode(Array(text.utf8)),
+            ScramUser.iterations.contains(iterations)
+        else { return .different }
+        let salted = function.saltedPassword(password, salt: salt, iterations: iterations)
+        let keys = ScramKeys(function, saltedPassword: salted, salt: salt, iterations: iterations)
+        guard let verdict = try await self.compare(fingerprint: keys.fingerprint, of: user, function) else {
+            return .unknown
+        }
+        return verdict["matches"] == JSONValue.boolean(true) ? .same(salt: salt) : .different
+    }
+
+    /// Creates or replaces a credential. The cluster receives the salted password only.
+    ///
+    /// A changed credential ends the user's delegation tokens, so an unchanged password keeps its salt. It is still sent,
+    /// because the broker that has compared it may lag.
     ///
     /// - Throws: `invalidArgument` for an empty password or iterations outside of `ScramUser.iterations`, `refused`, or
     ///   the errors of `ClusterClient.request`.
@@ -50,7 +80,8 @@ extension Admin {
         guard ScramUser.iterations.contains(iterations) else {
             throw ClientError(.invalidArgument, "the iterations must be in \(ScramUser.iterations)")
         }
-        let salt = ScramNonce.random()
+        let match = try await self.compareScramCredential(of: user, function, password: password)
+        let salt = if case .same(let salt) = match { salt } else { ScramNonce.random() }
         var upsertion = AlterUserScramCredentialsRequest.ScramCredentialUpsertion()
         (upsertion.name, upsertion.mechanism, upsertion.iterations) = (user, function.rawValue, iterations)
         upsertion.salt = ByteSlice(salt)
@@ -82,6 +113,18 @@ extension Admin {
             }
         }
         return deleted
+    }
+
+    /// Nil if the cluster has no such command for this client.
+    private func compare(
+        fingerprint: String, of user: String, _ function: ScramFunction
+    ) async throws(ClientError) -> JSONValue? {
+        let body = JSONValue.object([
+            "user": .string(user), "mechanism": .string(function.mechanism.rawValue),
+            "fingerprint": .string(fingerprint),
+        ])
+        guard let response = try await self.post(body, to: ScramKeys.comparisonPath) else { return nil }
+        return response.status == 200 ? JSONValue(response.body.array) : nil
     }
 
     private func send(_ request: AlterUserScramCredentialsRequest, _ what: String) async throws(ClientError) {

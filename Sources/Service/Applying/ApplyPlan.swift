@@ -66,8 +66,6 @@ package struct ApplyStep: Hashable, Sendable {
     /// Nil removes a config.
     var configs: [String: String?] = [:]
     var changedFields: Set<String> = []
-    /// Of a user whose credentials match the declared password.
-    var keepsPassword = false
     var addedMembers: [Principal] = []
     var removedMembers: [Principal] = []
 
@@ -437,7 +435,6 @@ package struct ApplyPlan: Sendable {
             return
         }
         let matches = self.state.passwordMatches[step.key]
-        step.keepsPassword = matches == true
         if matches == false || !step.details.isEmpty {
             step.details.append("password: (hidden)")
         } else if matches == nil, self.options.setsUnknownPasswords, self.otherSet(declaring: step.key) == nil {

@@ -105,33 +105,14 @@ struct ClusterReader {
     private mutating func comparePassword(of user: Resource) async throws {
         guard let password = user.password, let old = self.state.resources[user.key] else { return }
         var matches = true
-        do {
-            for function in ScramFunction.allCases
-            where matches && old.strings("mechanisms").contains(function.mechanism.rawValue) {
-                matches = try await self.isCurrent(password, of: user.key.name, function)
-            }
-        } catch let refusal as RouteRefusal where refusal.status == 403 || refusal.status == 404 {
-            return
-        } catch let error as ClientError where error.code == .unsupported {
-            return
+        for function in ScramFunction.allCases
+        where matches && old.strings("mechanisms").contains(function.mechanism.rawValue) {
+            let match = try await self.admin.compareScramCredential(
+                of: user.key.name, function, password: password.text)
+            guard match != .unknown else { return }
+            matches = match != .different
         }
         self.state.passwordMatches[user.key] = matches
-    }
-
-    private func isCurrent(_ password: Password, of user: String, _ function: ScramFunction) async throws -> Bool {
-        var fields: [String: JSONValue] = [
-            "user": .string(user), "mechanism": .string(function.mechanism.rawValue), "fingerprint": .string(""),
-        ]
-        let challenge = try await self.admin.route("POST", ScramKeys.comparisonPath, JSONValue(fields: fields))
-        let iterations = Int32(clamping: challenge["iterations"]?.integer ?? 0)
-        guard let text = challenge["salt"]?.string, let salt = Base64.decode(Array(text.utf8)),
-            ScramUser.iterations.contains(iterations)
-        else { return false }
-        let salted = function.saltedPassword(password.text, salt: salt, iterations: iterations)
-        let keys = ScramKeys(function, saltedPassword: salted, salt: salt, iterations: iterations)
-        fields["fingerprint"] = .string(keys.fingerprint)
-        let verdict = try await self.admin.route("POST", ScramKeys.comparisonPath, JSONValue(fields: fields))
-        return verdict["matches"] == JSONValue.boolean(true)
     }
 
     private mutating func readTopics(_ wanted: [Resource]?) async throws {

@@ -226,10 +226,7 @@ struct ClusterWriter {
     private mutating func changeUser(_ step: ApplyStep) async throws {
         let kept = step.action == .delete ? [] : step.resource.strings("mechanisms")
         let iterations = (step.resource.fields["iterations"] ?? step.old?.fields["iterations"])?.integer ?? 4096
-        // Replacing a credential would end the user's delegation tokens.
-        let isCurrent = step.keepsPassword && step.old?.fields["iterations"]?.integer == iterations
-        let missing = Set(kept).subtracting(isCurrent ? step.old?.strings("mechanisms") ?? [] : [])
-        for function in ScramFunction.allCases where missing.contains(function.mechanism.rawValue) {
+        for function in ScramFunction.allCases where kept.contains(function.mechanism.rawValue) {
             try await self.admin.setScramCredential(
                 of: step.key.name, function, password: step.resource.password?.text ?? "",
                 iterations: Int32(clamping: iterations))

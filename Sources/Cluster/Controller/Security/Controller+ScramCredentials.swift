@@ -12,8 +12,8 @@ extension Controller {
     /// AlterUserScramCredentials, key 51, version 0: sets and deletes SCRAM credentials (KIP-554).
     ///
     /// A user may occur only once in a request, whatever the mechanism is. The records of all successful users are
-    /// written together. The delegation tokens of a user end with its last credential, and when one is replaced. The same
-    /// password with a new salt cannot be told from another password.
+    /// written together. The delegation tokens of a user end when its last credential is deleted, or when a credential
+    /// changes. A new salt is a change, because the controller never sees the password.
     ///
     /// - Parameter keys: computes the stored key and the server key from a salted password.
     package mutating func alterUserScramCredentials(
@@ -66,7 +66,7 @@ extension Controller {
         return self.finish(draft, response, now: context.now)
     }
 
-    /// False for a first credential, and for a request that is sent again.
+    /// False for a first credential, and for one that is set again with the same salt and password.
     private func isReplacement(_ record: MetadataRecord) -> Bool {
         guard case .userScramCredential(let new) = record,
             let old = self.image.scramCredentials[ScramCredential.Key(user: new.name, mechanism: new.mechanism)]

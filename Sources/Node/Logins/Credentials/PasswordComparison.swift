@@ -6,7 +6,7 @@ import SASL
 package import Serving
 
 extension ScramCredentials {
-    /// Lets `apus apply` find out whether a user has a password, without sending or storing it. Only those who may set
+    /// Lets a client find out whether a user has a password, without sending or storing it. Only those who may set
     /// passwords may ask, because a wrong guess is not delayed like a failed login.
     ///
     /// The body has `user`, `mechanism` and `fingerprint`. The response has `matches`, and for an existing credential the

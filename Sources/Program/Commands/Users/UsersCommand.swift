@@ -35,7 +35,7 @@ enum UsersCommand {
         discussion: """
             Without --password and --password-file, the password is asked for in a terminal, and otherwise read from \
             standard input. A line break at its end is ignored. The cluster receives the salted password only. \
-            Replacing a password, even with itself, ends the user's delegation tokens.
+            Another password or number of iterations ends the user's delegation tokens.
             """,
         options: [
             OptionDeclaration("--password", value: "TEXT", "The password. Other users of this machine can see it."),
