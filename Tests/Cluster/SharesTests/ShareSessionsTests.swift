@@ -58,6 +58,8 @@ import Testing
         var sessions = ShareSessions(countMax: 1)
         #expect(self.send(&sessions, epoch: 0, add: [0]) == "1 [0]")
         #expect(self.send(&sessions, epoch: 0, on: 2, add: [1]) == "1 [1]")
+        for epoch: Int32 in [1, -1] { #expect(self.send(&sessions, epoch: epoch, on: 1) == "122") }
+        #expect(self.send(&sessions, epoch: 1, on: 2) == "1 [1]")
         #expect(sessions.connectionClosed(1).isEmpty)
         #expect(sessions.connectionClosed(2).map(\.holder.rawValue) == [1])
         #expect(sessions.count == 0)

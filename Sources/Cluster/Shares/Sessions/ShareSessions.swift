@@ -86,8 +86,12 @@ package struct ShareSessions: Sendable {
     /// Opens, continues or closes a session. A refused request changes nothing.
     package mutating func handle(_ request: Request) throws(ShareRefusal) -> Turn {
         if request.epoch == Self.openingEpoch { return try self.open(request) }
-        guard let index = self.sessions.index(forKey: request.key) else {
-            throw ShareRefusal(.shareSessionNotFound, "the member has no share session; open one with epoch 0")
+        // A late request on an earlier connection must not change or close the session that has replaced its own.
+        guard let index = self.sessions.index(forKey: request.key),
+            self.sessions.values[index].connection == request.connection
+        else {
+            throw ShareRefusal(
+                .shareSessionNotFound, "the member has no share session on this connection; open one with epoch 0")
         }
         let holder = self.sessions.values[index].holder
         let expected = self.sessions.values[index].nextEpoch
