@@ -54,10 +54,12 @@ struct ShareCall {
             minBytes: Int(max(0, message.minBytes)),
             maxBytes: Int(max(0, message.maxBytes)),
             demand: ShareDemand(
-                recordCount: Int64(max(0, message.maxRecords)), isExact: message.shareAcquireMode == 1,
+                recordCount: Int64(message.maxRecords), isExact: message.shareAcquireMode == 1,
                 rangeLength: Int64(max(1, message.batchSize))))
         if !(0...1).contains(message.shareAcquireMode) {
             self.refuse("the acquire mode must be 0 (whole batches) or 1 (record limit)")
+        } else if message.maxRecords < 0 {
+            self.refuse("MaxRecords must not be negative; send 0 to acquire no records")
         } else if self.epoch == ShareSessions.openingEpoch, entries.contains(where: { !$0.value.isEmpty }) {
             self.refuse("the request that opens a share session cannot acknowledge records")
         } else if message.isRenewAck, message.maxWaitMs | message.minBytes | message.maxBytes | message.maxRecords != 0

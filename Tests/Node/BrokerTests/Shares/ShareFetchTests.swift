@@ -202,7 +202,7 @@ import Testing
         let id = try test.queue("jobs", records: 1)
         let changes: [(inout ShareFetchRequest) -> Void] = [
             { $0.groupId = nil }, { $0.memberId = nil }, { $0.memberId = String(repeating: "m", count: 37) },
-            { $0.isRenewAck = true }, { $0.shareAcquireMode = 2 },
+            { $0.isRenewAck = true }, { $0.shareAcquireMode = 2 }, { $0.maxRecords = -1 },
         ]
         for change in changes { #expect(try ShareTestMember("a", test, reading: id).fetch([], change) == "refused 42") }
         #expect(try ShareTestMember("a", test, reading: id).fetch([.init(0, 0, .accept)]) == "refused 42")
