@@ -195,6 +195,18 @@ private final class Harness {
         #expect(try test.send(.summarize).state.startOffset == 9)
     }
 
+    @Test("A late write does not lower the number of finished records, but a later start offset does")
+    func lateCount() throws {
+        let test = try Harness()
+        try test.send(.initialize, ShareState(stateEpoch: 3))
+        let writes: [(start: Offset, count: Int32)] = [(5, 1), (5, 4), (5, 1), (9, 2), (5, 4)]
+        let counts: [Int32] = try writes.map { start, count in
+            try test.send(.write, ShareState(stateEpoch: 3, startOffset: start, finishedCount: count))
+            return try test.send(.summarize).state.finishedCount
+        }
+        #expect(counts == [1, 4, 4, 2, 2])
+    }
+
     @Test("An idle share partition does not keep the log from being pruned, and an idle log does not grow")
     func pruning() throws {
         let test = try Harness()

@@ -159,6 +159,10 @@ package struct ShareCoordinator: CoordinatorMachine {
         var write = write
         // A write that was delayed must not bring back records whose ranges are already dropped.
         if write.startOffset >= 0, write.startOffset < state.startOffset { write.finishedCount = state.finishedCount }
+        // While the start offset stays, the number of finished records only grows.
+        if write.startOffset == state.startOffset {
+            write.finishedCount = max(write.finishedCount, state.finishedCount)
+        }
         write.startOffset = max(write.startOffset, state.startOffset)
         write.leaderEpoch = max(write.leaderEpoch, state.leaderEpoch)
         guard entry.updateCount >= self.policy.updatesPerSnapshot else {
