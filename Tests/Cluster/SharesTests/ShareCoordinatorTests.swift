@@ -195,6 +195,22 @@ private final class Harness {
         #expect(try test.send(.summarize).state.startOffset == 9)
     }
 
+    @Test(
+        "A request without a response is repeated only if it can arrive late without harm",
+        arguments: [-1, 0, 7] as [Int64])
+    func missingResponse(start: Int64) throws {
+        let test = try Harness()
+        let first = ShareState(stateEpoch: 3, startOffset: Offset(start))
+        var second = first
+        if !ShareAnswer.missing(.initialize, first).isRetriable { second.stateEpoch += 1 }
+        try test.send(.initialize, second)
+        let progress = ShareState(stateEpoch: second.stateEpoch, startOffset: 9, finishedCount: 0)
+        try test.send(.write, progress)
+        try test.send(.initialize, first)
+        #expect(try test.send(.summarize).state.startOffset == 9)
+        #expect(ShareAnswer.missing(.write, progress).isRetriable)
+    }
+
     @Test("A late write does not lower the number of finished records, but a later start offset does")
     func lateCount() throws {
         let test = try Harness()

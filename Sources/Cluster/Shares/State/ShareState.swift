@@ -57,6 +57,16 @@ package struct ShareAnswer: Hashable, Sendable {
         self.state = state
     }
 
+    /// The result of a request without a response, which may still arrive.
+    ///
+    /// An initialization with a start offset is not retriable: if the repetition came first, the group would begin to read,
+    /// and the late request would reset it. The group coordinator tries again in a new state epoch, which fences that request.
+    package static func missing(_ operation: ShareOperation, _ argument: ShareState) -> ShareAnswer {
+        let mayReset = operation == .initialize && argument.startOffset >= 0
+        return ShareAnswer(
+            mayReset ? .requestTimedOut : .coordinatorNotAvailable, "the share coordinator has not responded in time")
+    }
+
     /// Whether no coordinator has decided, so that another attempt may succeed. A change may still have been stored.
     package var isRetriable: Bool {
         switch self.error {

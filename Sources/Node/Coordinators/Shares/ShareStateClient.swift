@@ -151,9 +151,7 @@ private enum ShareStateBatch<Message: ShareStateRequest>: PeerBatch {
     static func answer(_ items: [ShareStateItem], with response: Message.Response?) {
         let answers = Dictionary((response.map(Message.answers) ?? []).lazy.map { ($0, $1) }) { first, _ in first }
         for item in items {
-            item.completion(
-                answers[item.key.partition]
-                    ?? ShareAnswer(.coordinatorNotAvailable, "the share coordinator has not responded in time"))
+            item.completion(answers[item.key.partition] ?? .missing(Message.operation, item.argument))
         }
     }
 }
