@@ -456,6 +456,14 @@ def share_offset_out_of_range(difference: Difference) -> bool:
     return difference.step.api == "AlterShareGroupOffsets" and difference.apus.count(OFFSET_OUT_OF_RANGE) > 0
 
 
+@known()
+def epoch_after_last_member(difference: Difference) -> bool:
+    if difference.step.api not in ("ShareGroupDescribe", "StreamsGroupDescribe"):
+        return False
+    empty = {group["GroupId"] for group in difference.responses[0]["Groups"] if group["GroupState"] == "Empty"}
+    return difference.field == "Groups.AssignmentEpoch" and difference.keys[0] in empty and difference.apus > difference.kafka
+
+
 @known(ends_run=True)
 def epoch_of_altered_offsets(difference: Difference) -> bool:
     if not difference.step.api.startswith("ShareGroup") or not difference.field.endswith("Epoch"):

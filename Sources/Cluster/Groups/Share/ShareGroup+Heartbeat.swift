@@ -304,7 +304,9 @@ extension ShareGroup {
         subscriptions.remove(names: member.topicNames)
         if let record = self.recordForChangedTopics(catalog.image) { turn.records.append(record) }
         turn.records += self.tombstones(ofMember: member.id)
-        _ = self.beginEpoch(cause, by: member.id, hash: catalog.hash(of: subscriptions.names.keys), &turn)
+        let epoch = self.beginEpoch(cause, by: member.id, hash: catalog.hash(of: subscriptions.names.keys), &turn)
+        // An empty group has its target, and the next member does not wait for the assignment interval.
+        if self.members.count == 1 { turn.records.append(self.targetRecord((epoch, 0))) }
     }
 
     private func sessionTimer(_ member: String) -> GroupTimer {

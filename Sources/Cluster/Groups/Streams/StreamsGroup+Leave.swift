@@ -27,7 +27,9 @@ extension StreamsGroup {
 
     private mutating func remove(_ member: StreamsMember, _ cause: RebalanceCause, _ turn: inout Turn) {
         turn.records += self.tombstones(ofMember: member.id)
-        _ = self.beginEpoch(cause, by: member.id, self.basis, &turn)
+        let epoch = self.beginEpoch(cause, by: member.id, self.basis, &turn)
+        // An empty group has its target, and the next member does not wait for the assignment interval.
+        if self.members.count == 1 { turn.records.append(self.targetRecord((epoch, 0))) }
         if member.metadata.userEndpoint != nil { self.endpointEpoch &+= 1 }
     }
 

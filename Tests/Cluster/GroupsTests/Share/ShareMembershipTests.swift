@@ -134,6 +134,15 @@ struct ShareMembershipTests {
         try harness.replayShareGroup()
     }
 
+    @Test("The first member of a group that has become empty does not wait for the assignment interval")
+    func afterLastMember() throws {
+        let harness = try Harness.sharing()
+        try harness.readAndLeave()
+        try harness.takeOver(GroupConfiguration())
+        #expect(try harness.describeShare().assignmentEpoch == 4)
+        #expect(try harness.share("b", epoch: 0, topics: ["t"]) == .accepted("b", epoch: 5, assigned: [0, 1]))
+    }
+
     @Test("A topic that does not exist is assigned when it is created")
     func missingTopic() throws {
         let harness = try Harness.sharing()

@@ -126,6 +126,15 @@ import Testing
         #expect(try harness.stream(.beat("c", 3)).codes == [])
     }
 
+    @Test("The first member of a group that has become empty does not wait for the assignment interval")
+    func afterLastMember() throws {
+        let harness = try GroupHarness.streams { $0.streamsTiming.assignment.value = .seconds(1) }
+        _ = try harness.stream(.join("a"))
+        _ = try harness.stream(.beat("a", -1))
+        #expect(try harness.describeStreams().assignmentEpoch == 3)
+        #expect(try harness.stream(.join("b")) == .accepted("b", 4, active: [0, 1, 2, 3]))
+    }
+
     @Test("A group has its own session timeout, heartbeat interval and initial delay")
     func groupConfigs() throws {
         let harness = try GroupHarness.streams()
