@@ -77,7 +77,7 @@ extension StreamsGroup {
         // The member's rights were checked for the topics that it has named.
         guard sent.epoch < own.epoch, sent.requiredTopics.isSuperset(of: own.requiredTopics) else {
             throw GroupRefusal(
-                .invalidRequest,
+                sent.epoch == own.epoch ? .streamsInvalidTopologyEpoch : .invalidRequest,
                 "Group \(self.id) has members with another topology. Stop all of them, and wait until the group "
                     + "is Empty."
             )

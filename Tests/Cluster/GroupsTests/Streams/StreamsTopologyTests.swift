@@ -152,15 +152,31 @@ import Testing
         #expect(targets.flatMap(\.standbyTasks).isEmpty)
     }
 
+    @Test("A member may list joins and their topics in another order, but not other joins")
+    func orderOfJoins() throws {
+        let harness = try GroupHarness.streams()
+        func join(_ member: String, _ joins: [[Int16]]) throws -> ErrorCode {
+            var subtopology = StreamsRequest.Subtopology("0", sources: ["t", "u", "v"])
+            subtopology.copartitionGroups = joins.map { indexes in
+                var group = StreamsRequest.CopartitionGroup()
+                group.sourceTopics = indexes
+                return group
+            }
+            return try harness.stream(.join(member, [subtopology])).errorCode
+        }
+        #expect(try join("a", [[0, 1], [1, 2]]) == .noError)
+        #expect(try join("b", [[2, 1], [1, 0]]) == .noError)
+        #expect(try join("c", [[0, 1], [0, 2]]) == .streamsInvalidTopologyEpoch)
+    }
+
     @Test("A group with members keeps its topology, and an empty one takes another")
     func changedTopology() throws {
         let harness = try GroupHarness.streams()
         let other: [StreamsRequest.Subtopology] = [.init("0", sources: ["u"])]
         try harness.createTopics(["t": 4, "log": 4, "u": 2])
         _ = try harness.stream(.join("a", topologyEpoch: 1))
-        for epoch: Int32 in [1, 2] {
-            #expect(try harness.stream(.join("b", other, topologyEpoch: epoch)).errorCode == .invalidRequest)
-        }
+        #expect(try harness.stream(.join("b", other, topologyEpoch: 1)).errorCode == .streamsInvalidTopologyEpoch)
+        #expect(try harness.stream(.join("b", other, topologyEpoch: 2)).errorCode == .invalidRequest)
         #expect(try harness.stream(.join("b", [.counting, .init("1", sources: ["u"])])).codes == [.staleTopology])
         _ = try harness.stream(.beat("a", -1))
         #expect(try harness.stream(.beat("b", 3)).activeTasks?.map(\.partitions) == [[0, 1, 2, 3]])

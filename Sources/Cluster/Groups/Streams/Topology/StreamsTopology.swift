@@ -28,9 +28,10 @@ struct StreamsTopology: Sendable {
         Set(self.readers.keys).union(self.subtopologies.lazy.flatMap { $0.stateChangelogTopics.map(\.name) })
     }
 
-    /// The order of the subtopologies has no meaning.
+    /// The order of the subtopologies has no meaning, and neither has any order in their copartition groups.
     func isSame(as other: StreamsTopology) -> Bool {
-        self.epoch == other.epoch && self.sortedSubtopologies == other.sortedSubtopologies
+        self.epoch == other.epoch
+            && self.sortedSubtopologies.elementsEqual(other.sortedSubtopologies) { $0.isSame(as: $1) }
     }
 
     var sortedSubtopologies: [Subtopology] { self.subtopologies.sorted { $0.subtopologyId < $1.subtopologyId } }
@@ -39,6 +40,16 @@ struct StreamsTopology: Sendable {
 extension StreamsTopology.Subtopology {
     /// The source topics and repartition topics that it reads.
     var inputs: [String] { self.sourceTopics + self.repartitionSourceTopics.map(\.name) }
+
+    fileprivate func isSame(as other: Self) -> Bool {
+        var reordered = other
+        reordered.copartitionGroups = self.copartitionGroups
+        return reordered == self && other.copartitions == self.copartitions
+    }
+
+    private var copartitions: Set<[Set<Int16>]> {
+        Set(self.copartitionGroups.map { [Set($0.sourceTopics), Set($0.repartitionSourceTopics)] })
+    }
 }
 
 // MARK: - Requests
