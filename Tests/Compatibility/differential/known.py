@@ -529,6 +529,22 @@ def repeated_tasks(difference: Difference) -> bool:
     )
 
 
+@known(ends_run=True)
+def rack_after_join(difference: Difference) -> bool:
+    if not difference.step.api.startswith("StreamsGroup"):
+        return False
+    with_rack = set()
+    for step in accepted(difference, "StreamsGroupHeartbeat"):
+        member, epoch = step.fields["MemberId"], step.fields["MemberEpoch"]
+        if epoch < 0:
+            with_rack.discard(member)
+        elif step.fields.get("RackId") is not None:
+            with_rack.add(member)
+        elif epoch == 0 and member in with_rack:
+            return True
+    return False
+
+
 @known()
 def endpoint_epoch(difference: Difference) -> bool:
     return difference.field == "EndpointInformationEpoch"

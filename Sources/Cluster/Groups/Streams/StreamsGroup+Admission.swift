@@ -37,6 +37,10 @@ extension StreamsGroup {
             member.update(request, caller)
             return StreamsMemberChange(stored: stored, member: member, owned: owned)
         }
+        if let instance = request.instanceId, let known = self.members[request.memberId], known.instanceID != instance {
+            throw GroupRefusal(
+                .invalidRequest, "Member \(known.id) cannot change its instance id. Join with a new member id.")
+        }
         let stored = try self.absentMember(for: request) ?? self.members[request.memberId]
         guard stored != nil || self.members.count < memberCountMax else {
             throw GroupRefusal(

@@ -48,10 +48,11 @@ struct StreamsMember: ReconcilingMember, Equatable, Sendable {
 
     func isReconciled(to targetEpoch: Int32) -> Bool { self.state == .stable && self.epoch == targetEpoch }
 
-    /// Takes the fields of a heartbeat. Null and -1 mean that a field has not changed.
+    /// Takes the fields of a heartbeat. Null and -1 mean that a field has not changed, but a member that joins
+    /// without a rack or an endpoint has none.
     mutating func update(_ request: StreamsGroupHeartbeatRequest, _ caller: GroupCaller) {
         if let instance = request.instanceId { self.metadata.instanceId = instance }
-        if let rack = request.rackId { self.metadata.rackId = rack }
+        if request.rackId != nil || request.memberEpoch == 0 { self.metadata.rackId = request.rackId }
         if request.rebalanceTimeoutMs != -1 { self.metadata.rebalanceTimeoutMs = request.rebalanceTimeoutMs }
         if let topology = request.topology { self.metadata.topologyEpoch = topology.epoch }
         if let process = request.processId { self.metadata.processId = process }

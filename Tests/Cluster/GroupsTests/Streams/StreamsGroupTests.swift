@@ -221,16 +221,30 @@ import Testing
         }
         let harness = try GroupHarness.streams()
         try harness.settleTwo()
-        #expect(try harness.stream(join("b", process: "b")) == .accepted("b", 4, active: [2, 3]))
+        #expect(try harness.stream(join("b", process: "b")).errorCode == .invalidRequest)
+        _ = try harness.stream(.beat("b", -1))
+        for _ in 0..<2 { #expect(try harness.stream(join("b", process: "b")) == .accepted("b", 5, active: [2, 3])) }
         #expect(try harness.stream(join("b2", process: "b")).errorCode == .unreleasedInstanceID)
         #expect(try harness.stream(.beat("b", -2).with { $0.instanceId = "i" }) == .accepted("b", -2))
-        #expect(try harness.stream(.beat("a", 3)) == .accepted("a", 4))
-        #expect(try harness.stream(join("b2", process: "b")) == .accepted("b2", 4, active: [2, 3]))
-        #expect(try harness.stream(.beat("b", 4).with { $0.instanceId = "i" }).errorCode == .fencedInstanceID)
+        #expect(try harness.stream(join("a", process: "a")).errorCode == .invalidRequest)
+        #expect(try harness.stream(.beat("a", 3)) == .accepted("a", 5))
+        #expect(try harness.stream(join("b2", process: "b")) == .accepted("b2", 5, active: [2, 3]))
+        #expect(try harness.stream(.beat("b", 5).with { $0.instanceId = "i" }).errorCode == .fencedInstanceID)
         _ = try harness.stream(.beat("b2", -2).with { $0.instanceId = "i" })
-        #expect(try harness.stream(join("b3", process: "new")) == .accepted("b3", 5, active: [2, 3]))
+        #expect(try harness.stream(join("b3", process: "new")) == .accepted("b3", 6, active: [2, 3]))
         #expect(try harness.describeStreams().members.map(\.memberId) == ["a", "b3"])
         try harness.expectSameAfterReplay()
+    }
+
+    @Test("A member keeps its rack until it joins without one")
+    func rack() throws {
+        let harness = try GroupHarness.streams()
+        let requests: [StreamsRequest] = [.join("a").with { $0.rackId = "r" }, .beat("a", 2), .join("a")]
+        let racks: [[String?]] = try requests.map { request in
+            _ = try harness.stream(request)
+            return try harness.describeStreams().members.map(\.rackId)
+        }
+        #expect(racks == [["r"], ["r"], [nil]])
     }
 
     @Test("Members get the partitions of all endpoints after each change, and after a change of the coordinator")
