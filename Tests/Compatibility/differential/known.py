@@ -529,6 +529,19 @@ def repeated_tasks(difference: Difference) -> bool:
     )
 
 
+@known()
+def revoked_tasks(difference: Difference) -> bool:
+    if difference.step.api != "StreamsGroupDescribe" or "Assignment" not in difference.field.split("."):
+        return False
+
+    def tasks(group: dict[str, typing.Any]) -> set[tuple[str, str, str, int]]:
+        lists = [(member["MemberId"], *entry) for member in group["Members"] for entry in member["Assignment"].items()]
+        return {(name, role, one["SubtopologyId"], index) for name, role, own in lists for one in own for index in one["Partitions"]}
+
+    kafka, apus = (next(one for one in side["Groups"] if one["GroupId"] == difference.keys[0]) for side in difference.responses)
+    return kafka["GroupState"] != "Stable" and tasks(kafka) < tasks(apus)
+
+
 @known(ends_run=True)
 def rack_after_join(difference: Difference) -> bool:
     if not difference.step.api.startswith("StreamsGroup"):

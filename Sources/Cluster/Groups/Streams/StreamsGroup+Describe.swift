@@ -42,7 +42,7 @@ extension StreamsGroup {
         entry.clientTags = member.metadata.clientTags.map { Self.pair($0.key, $0.value) }
         entry.taskOffsets = (self.progress[member.id]?.offsets ?? []).map(Self.describe)
         entry.taskEndOffsets = (self.progress[member.id]?.endOffsets ?? []).map(Self.describe)
-        entry.assignment = Self.describe(member.assigned.keys)
+        entry.assignment = Self.describe(member.held)
         entry.targetAssignment = Self.describe(self.targets[member.id] ?? [])
         return entry
     }

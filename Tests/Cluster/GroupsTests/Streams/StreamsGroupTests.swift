@@ -27,6 +27,7 @@ import Testing
         #expect(try harness.stream(.beat("b", 3)) == .accepted("b", 3))
         #expect(harness.log.count == count)
         #expect(try harness.describeStreams().groupState == "Reconciling")
+        #expect(try harness.describeStreams().members[0].assignment.activeTasks.map(\.partitions) == [[0, 1, 2, 3]])
         try harness.expectSameAfterReplay()
         #expect(try harness.stream(.beat("b", 3)).activeTasks == nil)
         #expect(try harness.stream(.beat("a", 2, active: [0, 1])).memberEpoch == 3)
