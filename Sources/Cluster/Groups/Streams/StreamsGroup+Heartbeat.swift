@@ -214,8 +214,8 @@ extension StreamsGroup {
         response.memberId = member.id
         response.memberEpoch = member.epoch
         let isNews = request.memberEpoch == 0 || member.assigned != change.stored?.assigned
-        // A member that reports other tasks may have missed the response that had the change.
-        if isNews || change.owned.map({ $0 != Set(member.assigned.keys) }) == true {
+        // A member reports its tasks after a failed request, whose response may have had a change.
+        if isNews || change.owned != nil {
             response.activeTasks = member.assigned.keys.lists(.active)
             response.standbyTasks = member.assigned.keys.lists(.standby)
             response.warmupTasks = member.assigned.keys.lists(.warmup)

@@ -9,7 +9,7 @@ import Testing
         let harness = try GroupHarness.streams()
         #expect(try harness.stream(.join("a")) == .accepted("a", 2, active: [0, 1, 2, 3]))
         #expect(harness.recordTypes() == [19, 23, 17, 21, 20, 22])
-        #expect(try harness.stream(.beat("a", 2, active: [0, 1, 2, 3])) == .accepted("a", 2))
+        #expect(try harness.stream(.beat("a", 2, active: [0, 1, 2, 3])) == .accepted("a", 2, active: [0, 1, 2, 3]))
         #expect(harness.log.count == 6)
         try harness.expectSameAfterReplay()
         #expect(try harness.describeStreams().groupState == "Stable")
@@ -40,7 +40,7 @@ import Testing
         let harness = try GroupHarness.streams()
         try harness.settleTwo()
         #expect(try harness.stream(.beat("b", 3, active: [])) == .accepted("b", 3, active: [2, 3]))
-        #expect(try harness.stream(.beat("a", 2, active: [0, 1])) == .accepted("a", 3))
+        #expect(try harness.stream(.beat("a", 2, active: [0, 1])) == .accepted("a", 3, active: [0, 1]))
         for request in [StreamsRequest.beat("a", 2, active: [0, 2]), .beat("a", 2), .beat("a", 1), .beat("a", 4)] {
             #expect(try harness.stream(request).errorCode == .fencedMemberEpoch)
         }

@@ -150,7 +150,7 @@ extension GroupHarness {
         #expect(try self.stream(.join("a")) == .accepted("a", 2, active: [0, 1, 2, 3]))
         #expect(try self.stream(.join("b")) == .accepted("b", 3, active: []))
         #expect(try self.stream(.beat("a", 2)) == .accepted("a", 2, active: [0, 1]))
-        #expect(try self.stream(.beat("a", 2, active: [0, 1])) == .accepted("a", 3))
+        #expect(try self.stream(.beat("a", 2, active: [0, 1])) == .accepted("a", 3, active: [0, 1]))
         #expect(try self.stream(.beat("b", 3)) == .accepted("b", 3, active: [2, 3]))
     }
 
