@@ -134,6 +134,18 @@ import Testing
         #expect(self.active(taskCount: 3, [owner, Member(process: "q"), Member(process: "p")]) == [[0], [2], [1]])
     }
 
+    @Test("A task goes to its second standby if the process of the first one has no room")
+    func secondStandby() {
+        let standby = Self.replicas([5], .standby)
+        let members = [
+            Member(process: "p", previous: Self.replicas([0, 1], .active)),
+            Member(process: "p", previous: Self.replicas([2], .active).union(standby)),
+            Member(process: "q", previous: Self.replicas([3], .active)),
+            Member(process: "r", previous: Self.replicas([4], .active).union(standby)),
+        ]
+        #expect(self.active(taskCount: 6, members) == [[0, 1], [2], [3], [4, 5]])
+    }
+
     @Test("Fewer tasks than threads are spread over the processes")
     func processes() {
         let members = ["p", "p", "p", "q", "q", "q"].map { Member(process: $0) }

@@ -62,9 +62,6 @@ struct MemberLoads {
         return queue
     }
 
-    /// The first of `members` with the fewest replicas.
-    func least(of members: [Int]) -> Int? { members.min { self[$0] < self[$1] } }
-
     /// The first member of a process with the fewest replicas.
     func leastMember(of process: Int) -> Int {
         guard let least = self.members[process].first else { preconditionFailure("every process has a member") }

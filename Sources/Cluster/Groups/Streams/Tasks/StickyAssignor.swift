@@ -104,10 +104,7 @@ package struct StickyAssignor {
         }
         for candidates in [\Placement.previousOwners, \.previousStandbys] {
             for position in byPartition where self.placements[position].processes.isEmpty {
-                guard let member = self.loads.least(of: self.placements[position][keyPath: candidates]) else {
-                    continue
-                }
-                if quota.admit(member, self.loads) { self.place(position, on: member, as: .active) }
+                self.placeActive(position, onOneOf: self.placements[position][keyPath: candidates], &quota)
             }
         }
         for position in byPartition where self.placements[position].processes.isEmpty {
@@ -116,8 +113,7 @@ package struct StickyAssignor {
             // The members of a process share its state directory.
             let holders = placement.previousOwners + placement.previousStandbys + placement.membersWithState
             let neighbors = holders.map { self.loads.leastMember(of: self.loads.process(of: $0)) }
-            guard let member = self.loads.least(of: neighbors), quota.admit(member, self.loads) else { continue }
-            self.place(position, on: member, as: .active)
+            self.placeActive(position, onOneOf: neighbors, &quota)
         }
         var queue = self.loads.queue()
         for position in positions {
@@ -129,6 +125,13 @@ package struct StickyAssignor {
                 self.place(position, on: member, as: .active)
                 queue.add(self.loads.load(of: process))
             }
+        }
+    }
+
+    /// Gives a task to the first of `members` with the fewest replicas that has room for it, if any has.
+    private mutating func placeActive(_ position: Int, onOneOf members: [Int], _ quota: inout TaskQuota) {
+        for member in members.sorted(by: { self.loads[$0] < self.loads[$1] }) {
+            if quota.admit(member, self.loads) { return self.place(position, on: member, as: .active) }
         }
     }
 
