@@ -69,7 +69,7 @@ extension StreamsGroup {
     var tombstones: [GroupRecord] {
         precondition(self.isEmpty, "only an empty group is removed")
         return self.targets.keys.sorted().map { self.memberTargetRecord($0, nil) }
-            + [self.targetRecord(nil), self.groupRecord(nil), self.topologyRecord(nil)]
+            + [self.targetRecord(nil), self.topologyRecord(nil), self.groupRecord(nil)]
     }
 
     private func groupRecord(_ value: StreamsGroupMetadataValue?) -> GroupRecord {

@@ -72,7 +72,7 @@ import Testing
         let count = harness.log.count
         #expect(try self.deleteOffset(harness, of: "t") == .noError)
         #expect(try self.deleteGroup(harness) == .noError)
-        #expect(harness.recordTypes(from: count) == [-1, -20, -17, -23])
+        #expect(harness.recordTypes(from: count) == [-1, -20, -23, -17])
         try harness.expectSameAfterReplay()
         #expect(harness.coordinator.groupCount == 0)
     }
