@@ -16,6 +16,7 @@ from confluent_kafka.admin import (
 
 from certificates import certificate, settings
 from cluster import Cluster, create_topic, free_port, kafka_tool, log, wait_until
+from messages import Connection
 from records import deliver
 from tools import needs_kafka
 from wire import MetadataRequest, Wire
@@ -187,6 +188,32 @@ def test_a_forwarded_request_is_judged_by_its_sender(cluster, admin):
             return False
 
     wait_until(is_created, 20, "alice may create the topic from this address")
+
+
+def ask_as(cluster, user, api, version, **fields):
+    context = ssl.create_default_context(cafile=cluster.authority)
+    context.load_cert_chain(cluster.folder / f"{user}.pem")
+    with Connection(cluster.port + 50) as connection:
+        connection.socket = context.wrap_socket(connection.socket, server_hostname="localhost")
+        return connection.ask(api, version, **fields)
+
+
+def add_user(cluster, admin, user, operation, name="kafka-cluster", kind=ResourceType.BROKER):
+    """A new user with one right, by default on the cluster."""
+    certificate(cluster.folder, user, f"/CN={user}")
+    acl = allowing(user, operation, name, kind)
+    admin.create_acls([acl])[acl].result(10)
+    await_acls(cluster, admin)
+
+
+def test_a_change_of_log_levels_needs_alter_configs(cluster, admin):
+    def change(user):
+        resource = {"ResourceType": 8, "ResourceName": "0", "Configs": [{"Name": "quorum", "ConfigOperation": 0, "Value": "INFO"}]}
+        return ask_as(cluster, user, "IncrementalAlterConfigs", 1, Resources=[resource])["Responses"][0]["ErrorCode"]
+
+    add_user(cluster, admin, "operator", AclOperation.ALTER_CONFIGS)
+    add_user(cluster, admin, "peer", AclOperation.CLUSTER_ACTION)
+    assert [change("operator"), change("peer")] == [0, KafkaError.CLUSTER_AUTHORIZATION_FAILED]
 
 
 @needs_kafka

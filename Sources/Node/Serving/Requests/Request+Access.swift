@@ -88,9 +88,6 @@ extension Request {
             // Like ACLs. With AlterConfigs alone, a caller could give itself any role.
             let operation: AccessOperation = self.apiKey == .describeConfigs ? .describe : .alter
             return self.allows(operation, on: .cluster, ResourceType.clusterName) ? nil : .clusterAuthorizationFailed
-        case .brokerLogger where self.apiKey != .describeConfigs:
-            let isAllowed = self.allows(.clusterAction, on: .cluster, ResourceType.clusterName)
-            return isAllowed ? nil : .clusterAuthorizationFailed
         case .broker, .brokerLogger, .clientMetrics: return self.clusterDenial()
         default: return nil
         }

@@ -69,8 +69,7 @@ extension Call {
         switch owner {
         case .topic(let name): try self.require(.alterConfigs, on: .topic, name)
         case .group(let id): try self.require(.alterConfigs, on: .group, id)
-        case .brokerLoggers: try self.require(.clusterAction, on: .cluster)
-        case .allBrokers, .broker, .clientMetrics: try self.require(.alterConfigs, on: .cluster)
+        case .allBrokers, .broker, .brokerLoggers, .clientMetrics: try self.require(.alterConfigs, on: .cluster)
         }
     }
 
