@@ -216,6 +216,18 @@ def test_a_change_of_log_levels_needs_alter_configs(cluster, admin):
     assert [change("operator"), change("peer")] == [0, KafkaError.CLUSTER_AUTHORIZATION_FAILED]
 
 
+def test_the_offsets_of_a_replica_need_cluster_action(cluster, admin):
+    def is_denied(user, replica):
+        topics = [{"Name": "orders", "Partitions": [{"Timestamp": -1}]}]
+        [partition] = ask_as(cluster, user, "ListOffsets", 7, ReplicaId=replica, Topics=topics)["Topics"][0]["Partitions"]
+        return partition["ErrorCode"] == KafkaError.TOPIC_AUTHORIZATION_FAILED
+
+    add_user(cluster, admin, "viewer", AclOperation.DESCRIBE, "orders", ResourceType.TOPIC)
+    add_user(cluster, admin, "follower", AclOperation.CLUSTER_ACTION)
+    assert [is_denied("viewer", replica) for replica in (-1, -2, 1)] == [False, True, True]
+    assert [is_denied("follower", replica) for replica in (-1, -2, 1)] == [True, False, False]
+
+
 @needs_kafka
 def test_kafka_s_own_tool_manages_acls(cluster, admin):
     properties = cluster.folder / "admin.properties"

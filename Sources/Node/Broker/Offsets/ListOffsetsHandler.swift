@@ -51,7 +51,7 @@ struct ListOffsetsHandler: Sendable {
         response.topics = message.topics.map { topic in
             var answer = ListOffsetsResponse.ListOffsetsTopicResponse()
             answer.name = topic.name
-            if let denial = request.denial(.topic, topic.name) {
+            if let denial = Self.denial(of: topic.name, to: message.replicaId, request) {
                 answer.partitions = topic.partitions.map { Self.refusal(denial, $0) }
                 return answer
             }
@@ -65,7 +65,7 @@ struct ListOffsetsHandler: Sendable {
                 }
                 let found = self.answer(wanted, name, message, version: request.apiVersion, searches: &searches)
                 if message.replicaId >= 0, found.errorCode == .noError {
-                    self.checkSkip(to: found.offset, wanted, name, follower: message.replicaId, request: request)
+                    self.checkSkip(to: found.offset, wanted, name, follower: message.replicaId)
                 }
                 return found
             }
@@ -75,13 +75,17 @@ struct ListOffsetsHandler: Sendable {
         self.complete(response, to: request, by: searches, timeout: self.remoteTimeout(of: message))
     }
 
+    /// A replica learns offsets of uncommitted records, so it needs the right of a follower's fetch.
+    private static func denial(of topic: String, to replica: NodeID, _ request: Request) -> ErrorCode? {
+        guard replica != .none else { return request.denial(.topic, topic) }
+        return request.clusterDenial() == nil ? nil : .topicAuthorizationFailed
+    }
+
     /// A follower asks for the log start offset before it skips to it. Some clients send a replica id too, but no epoch.
     private func checkSkip(
-        to offset: Offset, _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ name: TopicPartition, follower: NodeID,
-        request: Request
+        to offset: Offset, _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ name: TopicPartition, follower: NodeID
     ) {
         guard wanted.timestamp == ListOffsetsTimestamp.earliest, wanted.currentLeaderEpoch != -1,
-            request.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe),
             case .here(let partition) = self.replicas.replica(name)
         else { return }
         self.replication.warnOfSkippedProducers(in: partition, before: offset, follower: follower)

@@ -48,7 +48,7 @@ enum AccessTable {
         (.produce, [.topic(.write), .transactionalID(.write)]),
         // A follower needs CLUSTER_ACTION instead.
         (.fetch, [.topic(.read), .cluster(.clusterAction)]),
-        (.listOffsets, [.topic(.describe)]),
+        (.listOffsets, [.topic(.describe), .cluster(.clusterAction)]),
         (.metadata, [.topic(.describe)]),
         (.describeTopicPartitions, [.topic(.describe)]),
         (.offsetForLeaderEpoch, [.topic(.describe), .cluster(.clusterAction)]),

@@ -60,6 +60,7 @@ extension AccessCase {
             topic.name = "events"
             topic.partitions = [partition]
             var request = ListOffsetsRequest()
+            request.replicaId = .none
             request.topics = [topic]
             return try $0.ask(request, through: $1).topics.first?.partitions.first?.errorCode
         },
