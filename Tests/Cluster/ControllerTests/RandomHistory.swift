@@ -90,7 +90,7 @@ struct RandomHistory {
 
     private func minInsyncReplicas(of topic: TopicImage) -> Int {
         let configured = self.test.image.dynamicValue(topic: topic.name, key: "min.insync.replicas")
-        return min(configured.flatMap { Int($0) } ?? 2, topic.partitions.first?.replicas.count ?? 0)
+        return configured.flatMap { Int($0) } ?? 2
     }
 
     /// Starts all brokers. Every partition must then have a leader.

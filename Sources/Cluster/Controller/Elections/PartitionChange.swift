@@ -12,7 +12,7 @@ struct PartitionChange {
     let partition: PartitionIndex
     let before: PartitionState
     let eligibility: LeaderEligibility
-    /// The topic's `min.insync.replicas`, at most its replication factor.
+    /// The topic's `min.insync.replicas`. It needs no cap: an ISR of all replicas leaves none for the ELR.
     let minInsyncReplicas: Int
     let isELREnabled: Bool
     /// The preferred order of leaders.

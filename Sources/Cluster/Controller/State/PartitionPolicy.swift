@@ -17,10 +17,10 @@ struct PartitionPolicy: Sendable {
     static let minInsyncReplicasKey = "min.insync.replicas"
     static let uncleanLeaderElectionKey = "unclean.leader.election.enable"
 
-    /// The topic's `min.insync.replicas`, at most its replication factor.
+    /// The topic's `min.insync.replicas`. Each partition may have fewer replicas.
     func minInsyncReplicas(of topic: TopicImage, in image: MetadataImage) -> Int {
         let configured = image.dynamicValue(topic: topic.name, key: Self.minInsyncReplicasKey).flatMap { Int($0) }
-        return min(configured ?? self.minInsyncReplicas, topic.partitions.first?.replicas.count ?? .max)
+        return configured ?? self.minInsyncReplicas
     }
 
     /// Whether an unclean election would give up records that only an early fence has put out of reach.

@@ -67,6 +67,18 @@ struct ReassignmentTests {
         #expect(state.replicas == [0] && !state.isReassigning && state.eligibleLeaders.isEmpty)
     }
 
+    @Test("A partition keeps its eligible leaders when partition 0 has fewer replicas than the minimum")
+    func unequalFactors() throws {
+        var test = try TestController(minInsyncReplicas: 2)
+        try test.start([0, 1])
+        let topic = try test.createTopic("t", replicas: [[0, 1], [0, 1]])
+        let asked = self.request("t", to: [0])
+        try test.run { $0.alterPartitionReassignments(asked, context: $1) }
+        try test.heartbeat(1, wantFence: true)
+        #expect(try test.partition(topic, 0).replicas == [0])
+        #expect(try test.partition(topic, 1).eligibleLeaders == [1])
+    }
+
     @Test("After an unclean election the old replica stays through other changes, until the request is repeated")
     func outlastsUncleanElection() throws {
         var test = try TestController(minInsyncReplicas: 1)
