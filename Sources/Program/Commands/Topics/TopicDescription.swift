@@ -31,13 +31,15 @@ struct TopicDescription: Sendable {
     private static let filters: [(flag: String, fits: @Sendable (TopicDescription, Int) -> Bool)] = [
         ("--under-replicated-partitions", { $0.topic.partitions[$1].isr.count < $0.replicationFactor($1) }),
         ("--unavailable-partitions", { $0.topic.partitions[$1].leader < 0 }),
-        ("--under-min-isr-partitions", { $0.inSyncCount($1) < $0.minInsyncReplicas }),
-        ("--at-min-isr-partitions", { $0.inSyncCount($1) == $0.minInsyncReplicas }),
+        ("--under-min-isr-partitions", { $0.inSyncCount($1) < $0.minInsyncReplicas($1) }),
+        ("--at-min-isr-partitions", { $0.inSyncCount($1) == $0.minInsyncReplicas($1) }),
         ("--at-zone-risk", { !$0.endangeringZones($1).isEmpty }),
     ]
 
-    private var minInsyncReplicas: Int {
-        self.settings.first { $0.name == "min.insync.replicas" }?.value.flatMap { Int($0) } ?? 1
+    /// The minimum that the leader applies, which is at most the number of replicas.
+    private func minInsyncReplicas(_ index: Int) -> Int {
+        let configured = self.settings.first { $0.name == "min.insync.replicas" }?.value.flatMap { Int($0) } ?? 1
+        return min(configured, self.topic.partitions[index].replicas.count)
     }
 
     /// Nil also if the metadata is from before or after the move.
@@ -62,7 +64,7 @@ struct TopicDescription: Sendable {
         guard let zones = self.zones, !CloudConfigKey.isCloud(storage) else { return [] }
         let partition = self.topic.partitions[index]
         return ZoneRisk.zones(
-            isr: partition.isr, minInsyncReplicas: min(self.minInsyncReplicas, partition.replicas.count),
+            isr: partition.isr, minInsyncReplicas: self.minInsyncReplicas(index),
             zone: { zones[$0] }
         ).map { $0 ?? "(none)" }
     }
