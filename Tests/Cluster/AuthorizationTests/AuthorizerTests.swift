@@ -119,9 +119,15 @@ func deny(
         #expect(self.authorizer.operations(allowedTo: token, on: .topic, "orders", in: list).allows(.read))
     }
 
-    @Test("Hosts are compared as Java writes them")
-    func hostsAreComparedAsJavaWritesThem() throws {
-        #expect(try !self.may("bob", .read, "t", from: "::1", allow("bob", .read, "t", host: "::1")))
+    @Test("Hosts are compared by address, however they are written")
+    func hostsAreComparedByAddress() throws {
+        for (host, client) in [
+            ("::1", "::1"), ("2001:DB8::7", "2001:db8::7"), ("fe80::7%eth0", "fe80::7"),
+            ("::ffff:10.0.0.7", "10.0.0.7"), ("010.0.0.7", "10.0.0.7"),
+        ] {
+            #expect(try self.may("bob", .read, "t", from: client, allow("bob", .read, "t", host: host)), "\(host)")
+        }
+        #expect(try !self.may("bob", .read, "t", from: "127.0.0.1", allow("bob", .read, "t", host: "localhost")))
         #expect(try self.may("bob", .read, "t", from: "::1", allow("bob", .read, "t", host: "0:0:0:0:0:0:0:1")))
         #expect(try self.may("bob", .read, "t", from: "::ffff:10.0.0.7", allow("bob", .read, "t", host: "10.0.0.7")))
         #expect(try !self.may("bob", .read, "t", from: "10.0.0.8", allow("bob", .read, "t", host: "10.0.0.7")))

@@ -1,4 +1,4 @@
-/// The address of a client: 4 bytes, or 16 for IPv6, and its text for comparison with ACLs.
+/// The address of a client: 4 bytes, or 16 for IPv6.
 package struct HostAddress: Hashable, Sendable, CustomStringConvertible {
     package let bytes: [UInt8]
     /// The address in Java's format: IPv6 in full without leading zeros (`0:0:0:0:0:0:0:1`).
@@ -80,25 +80,20 @@ package struct HostAddress: Hashable, Sendable, CustomStringConvertible {
 /// The hosts of an ACL.
 enum HostPattern: Hashable, Sendable {
     case any
-    /// An address in Java's format. As in Kafka, other spellings of the same address do not match.
-    case exact(String)
-    case network(AddressNetwork)
+    /// A network or a single address; nil for other text, which matches no client.
+    case network(AddressNetwork?)
 
     init(_ text: String) {
-        if text == AccessControlEntry.wildcard {
-            self = .any
-        } else if text.utf8.contains(UInt8(ascii: "/")), let network = AddressNetwork(text) {
-            self = .network(network)
-        } else {
-            self = .exact(text)
-        }
+        // The address of a client has no IPv6 zone, such as `%eth0`.
+        let mayHaveZone = text.contains(":") && !text.contains("/")
+        let address = mayHaveZone ? String(text.prefix { $0 != "%" }) : text
+        self = text == AccessControlEntry.wildcard ? .any : .network(AddressNetwork(address))
     }
 
     func matches(_ host: HostAddress) -> Bool {
         switch self {
         case .any: true
-        case .exact(let text): text == host.description
-        case .network(let network): network.contains(host)
+        case .network(let network): network?.contains(host) ?? false
         }
     }
 }
