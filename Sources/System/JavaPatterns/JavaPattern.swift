@@ -53,6 +53,14 @@ package final class JavaPattern: Equatable, @unchecked Sendable {
         try self.search(Array(text.utf8), from: 0, isWhole: true) != nil
     }
 
+    /// `replacement` with the groups of a match of all of `text`; nil if the pattern does not match all of it.
+    package func replacing(whole text: String, with replacement: String) throws(PatternError) -> String? {
+        let bytes = Array(text.utf8)
+        guard let groups = try self.search(bytes, from: 0, isWhole: true) else { return nil }
+        let result = try self.expand(Array(replacement.utf8)[...]) { groups[$0].map { bytes[$0] } ?? [] }
+        return String(decoding: result, as: UTF8.self)
+    }
+
     /// Replaces the first match or all matches, like Java's `Matcher`. In `replacement`, `$1` and `${name}` stand for
     /// groups, and a backslash escapes the next character.
     ///

@@ -57,8 +57,7 @@ package struct PrincipalMapping: Equatable, Sendable {
         for rule in self.rules {
             guard case .replacing(let pattern, let replacement, let letters) = rule else { return distinguishedName }
             do {
-                guard try pattern.matches(distinguishedName) else { continue }
-                let name = try pattern.replacing(in: distinguishedName, with: replacement, all: true)
+                guard let name = try pattern.replacing(whole: distinguishedName, with: replacement) else { continue }
                 return letters?.applied(to: name) ?? name
             } catch {
                 return nil

@@ -18,6 +18,7 @@ struct PrincipalMappingTests {
             ("RULE:^CN=(.*),OU=a$/x/,RULE:^CN=(.*)$/$1$12$2/", "CN=z", "zz2$2"),
             (#"RULE:^CN=(.*)\/(.*)$/$2\/\$1/"#, "CN=a/b", "b/$1"),
             ("RULE:a/b/", "xay", nil),
+            ("RULE:CN=(.*?),O=(.*?)/$1/", "CN=ad,O=min", "ad"),
         ] as [(String, String, String?)])
     func names(rules: String, subject: String, expected: String?) throws {
         #expect(try PrincipalMapping(rules).name(of: subject) == expected)
