@@ -3,9 +3,14 @@ import EventLoop
 import Glibc
 
 extension ConfigProviders {
-    /// With the environment of this process.
+    /// With the environment and the file system of this process.
     package init(file: @escaping (_ path: String) throws(ConfigurationError) -> [UInt8]) {
-        self.init(file: file, environment: { getenv($0).map { String(cString: $0) } })
+        self.init(file: file, environment: { getenv($0).map { String(cString: $0) } }) { path in
+            // Reading the file reports why it cannot be found.
+            guard let resolved = realpath(path, nil) else { return path }
+            defer { free(resolved) }
+            return String(cString: resolved)
+        }
     }
 }
 

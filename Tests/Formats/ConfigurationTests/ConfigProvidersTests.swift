@@ -17,7 +17,8 @@ struct ConfigProvidersTests {
             file: {
                 Array(($0.hasSuffix("/token") ? "of a directory" : "one=1\\:2\nnested=${e:KAFKA_A}\na\\:b=colon").utf8)
             },
-            environment: { ["KAFKA_A": "of the environment", "OTHER": "other"][$0] })
+            environment: { ["KAFKA_A": "of the environment", "OTHER": "other"][$0] },
+            realPath: { $0 == "/etc/secrets/link" ? "/root/a" : $0.replacing("/etc/", with: "/mnt/etc/") })
         return try providers.resolve(try PropertyFile.parse("key=\(value)\n\(declarations)", file: "f")).values
     }
 
@@ -38,7 +39,7 @@ struct ConfigProvidersTests {
         "stop the start if they have no value or are not allowed",
         arguments: [
             "${f:/etc/secrets/a:two}", "${f:/etc/secrets-2/a:one}", "${f:/etc/secrets/../a:one}",
-            "${f:etc/secrets/a:one}",
+            "${f:etc/secrets/a:one}", "${f:/etc/secrets/link:one}",
             "${d:/run:../token}", "${d:token}", "${e:KAFKA_B}", "${e:OTHER}", "${e:path:KAFKA_A}",
         ])
     func missing(value: String) {

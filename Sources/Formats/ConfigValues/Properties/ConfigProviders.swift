@@ -8,6 +8,7 @@ import JavaPatterns
 package struct ConfigProviders {
     private let file: (_ path: String) throws(ConfigurationError) -> [UInt8]
     private let environment: (_ name: String) -> String?
+    private let realPath: (_ path: String) -> String
 
     private struct Provider {
         var kind: Kind
@@ -26,12 +27,14 @@ package struct ConfigProviders {
     /// - Parameters:
     ///   - file: returns the bytes of a file. Kafka reads these files as UTF-8.
     ///   - environment: returns an environment variable.
+    ///   - realPath: follows the symbolic links in a path.
     package init(
         file: @escaping (_ path: String) throws(ConfigurationError) -> [UInt8],
-        environment: @escaping (_ name: String) -> String?
+        environment: @escaping (_ name: String) -> String?, realPath: @escaping (_ path: String) -> String = { $0 }
     ) {
         self.file = file
         self.environment = environment
+        self.realPath = realPath
     }
 
     /// The properties with the values of their variables, and without the configs of the providers.
@@ -130,11 +133,12 @@ package struct ConfigProviders {
     private func value(of key: String, at path: String, _ provider: Provider) throws(ConfigurationError) -> String? {
         switch provider.kind {
         case .file:
-            guard Self.isAllowed(path, by: provider.restriction) else { return nil }
+            guard self.isAllowed(path, by: provider.restriction) else { return nil }
             return try PropertyFile.parse(FileText.unicode(try self.file(path)), file: path)[key]?.value
         case .directory:
-            guard !path.isEmpty, !key.contains("/"), Self.isAllowed(path, by: provider.restriction) else { return nil }
-            return FileText.unicode(try self.file("\(path)/\(key)"))
+            let file = "\(path)/\(key)"
+            guard !path.isEmpty, !key.contains("/"), self.isAllowed(file, by: provider.restriction) else { return nil }
+            return FileText.unicode(try self.file(file))
         case .environment:
             do {
                 let isAllowed = try provider.restriction.map { try JavaPattern($0).matches(key) } ?? true
@@ -145,12 +149,12 @@ package struct ConfigProviders {
         }
     }
 
-    /// Whether `path` is one of the paths in the list or below one. An empty list allows all.
-    private static func isAllowed(_ path: String, by list: String?) -> Bool {
+    /// Whether `path` leads to one of the paths in the list or below one. An empty list allows all.
+    private func isAllowed(_ path: String, by list: String?) -> Bool {
         let allowed = ConfigValue.entries(list)
-        let parts = path.split(separator: "/")
+        let parts = self.realPath(path).split(separator: "/")
         return allowed.isEmpty
             || path.hasPrefix("/") && !parts.contains("..")
-                && allowed.contains { parts.starts(with: $0.split(separator: "/")) }
+                && allowed.contains { parts.starts(with: self.realPath($0).split(separator: "/")) }
     }
 }
