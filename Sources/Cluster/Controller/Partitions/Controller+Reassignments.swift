@@ -63,7 +63,7 @@ extension Controller {
                 .unknownTopicOrPartition, "Unable to find partition \(name):\(request.partitionIndex).")
         }
         if let target = request.replicas {
-            try Self.checkAssignment(target, replicationFactor: nil, in: draft.image)
+            try Self.checkAssignment(target, replicationFactor: nil, present: change.before.replicas, in: draft.image)
             let storage = TopicKind(draft.image.configuration(of: .topic(name)))
             try storage.check(target, in: draft.image)
             if storage == .cloud { return try Self.reassignCloudPartition(partition, to: target, in: &draft) }

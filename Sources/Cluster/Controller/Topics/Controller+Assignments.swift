@@ -137,9 +137,11 @@ extension Controller {
 
     /// Validates a manual replica assignment.
     ///
-    /// - Parameter replicationFactor: the required number of replicas; nil for any.
+    /// - Parameters:
+    ///   - replicationFactor: the required number of replicas; nil for any.
+    ///   - present: the replicas that the partition has. They may stay on cordoned brokers.
     static func checkAssignment(
-        _ replicas: [NodeID], replicationFactor: Int?, in image: MetadataImage
+        _ replicas: [NodeID], replicationFactor: Int?, present: [NodeID] = [], in image: MetadataImage
     ) throws(ControllerError) {
         guard !replicas.isEmpty else {
             throw ControllerError(
@@ -147,10 +149,16 @@ extension Controller {
         }
         let sorted = replicas.sorted()
         for (index, replica) in sorted.enumerated() {
-            guard image.brokers[replica] != nil else {
+            guard let broker = image.brokers[replica] else {
                 throw ControllerError(
                     .invalidReplicaAssignment,
                     "The manual partition assignment includes broker \(replica), but no such broker is registered.")
+            }
+            guard !broker.isCordoned || present.contains(replica) else {
+                throw ControllerError(
+                    .invalidReplicaAssignment,
+                    "The manual partition assignment includes broker \(replica), but all its log directories are cordoned."
+                )
             }
             guard index == 0 || sorted[index - 1] != replica else {
                 throw ControllerError(

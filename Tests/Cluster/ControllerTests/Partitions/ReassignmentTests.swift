@@ -79,6 +79,23 @@ struct ReassignmentTests {
         #expect(try test.partition(topic, 1).eligibleLeaders == [1])
     }
 
+    @Test("A cordoned broker keeps its replicas, and no manual assignment gives it another")
+    func cordonedBroker() throws {
+        var test = try TestController()
+        try test.start([0, 1, 2])
+        try test.createTopic("t", replicas: [[0, 1], [1, 2]])
+        try test.heartbeat(0) { $0.cordonedLogDirs = self.directories([0]) }
+        for (index, expected): (PartitionIndex, ErrorCode) in [(0, .noError), (1, .invalidReplicaAssignment)] {
+            let asked = self.request("t", index, to: [0, 2])
+            let response = try test.run { $0.alterPartitionReassignments(asked, context: $1) }.response
+            #expect(response.responses.flatMap(\.partitions).map(\.errorCode) == [expected])
+        }
+        var creation = CreateTopicsRequest()
+        creation.topics = [TestController.creatable("u", partitions: -1, factor: -1, assignments: [[1, 0]])]
+        let response = try test.run { [creation] in $0.createTopics(creation, context: $1) }.response
+        #expect(response.topics.map(\.errorCode) == [.invalidReplicaAssignment])
+    }
+
     @Test("After an unclean election the old replica stays through other changes, until the request is repeated")
     func outlastsUncleanElection() throws {
         var test = try TestController(minInsyncReplicas: 1)
