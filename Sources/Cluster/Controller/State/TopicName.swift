@@ -26,6 +26,16 @@ package enum TopicName {
         return "Topic name is invalid: \(reason)"
     }
 
+    /// Throws if the folder of a partition would have a longer name than file systems allow. A new topic has too few
+    /// partitions for that.
+    static func checkFolder(of topic: String, partition: Int32) throws(ControllerError) {
+        guard "\(topic)-\(partition)".utf8.count > 255 else { return }
+        throw ControllerError(
+            .invalidPartitions,
+            "The folder of partition \(partition) would have a name of more than 255 characters. Use fewer partitions, "
+                + "or a topic with a shorter name.")
+    }
+
     /// Whether the name contains `.` or `_`, which are the same in metric names.
     static func hasCollisionCharacter(_ name: String) -> Bool {
         name.utf8.contains { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: "_") }

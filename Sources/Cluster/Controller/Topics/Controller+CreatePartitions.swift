@@ -102,6 +102,7 @@ extension Controller {
                 "The internal topic \(topic.name) must keep its \(present) partition(s). Their number determines where "
                     + "each group and transactional id is stored, so stored offsets and transactions would be lost.")
         }
+        try TopicName.checkFolder(of: topic.name, partition: request.count - 1)
         let additional = Int(request.count) - present
         if let assignments = request.assignments, assignments.count != additional {
             throw ControllerError(

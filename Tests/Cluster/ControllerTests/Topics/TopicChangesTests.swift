@@ -7,6 +7,24 @@ import StateMachine
 import Testing
 
 struct TopicChangesTests {
+    @Test("A topic gets no partition whose folder could not be created")
+    func longFolderName() throws {
+        var test = try TestController()
+        try test.start([0])
+        var topic = CreatePartitionsRequest.CreatePartitionsTopic()
+        topic.name = String(repeating: "t", count: 249)
+        topic.assignments = nil
+        try test.createTopic(topic.name, replicas: [[0]])
+        // The first count fails only because one request cannot add so many.
+        for (count, expected): (Int32, ErrorCode) in [(100_000, .policyViolation), (100_001, .invalidPartitions)] {
+            topic.count = count
+            var request = CreatePartitionsRequest()
+            request.topics = [topic]
+            let response = try test.run { [request] in $0.createPartitions(request, context: $1) }.response
+            #expect(response.results.map(\.errorCode) == [expected])
+        }
+    }
+
     @Test("A topic is deleted by name or by id together with its configuration")
     func deletion() throws {
         var test = try TestController()
