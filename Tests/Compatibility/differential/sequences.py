@@ -667,10 +667,11 @@ class Sequence:
             return self.user() | {"Mechanism": self.mostly(self.any(1, 2), 0, 3, -1)}
 
         def upsertion():
-            return deletion() | {
+            entry = deletion()
+            return entry | {
                 "Iterations": self.mostly(4096, 4095, 16385, 0, -1),
                 "Salt": self.mostly(b"salt", b""),
-                "SaltedPassword": self.mostly(b"p" * 32, b""),
+                "SaltedPassword": self.mostly(b"p" * (64 if entry["Mechanism"] == 2 else 32), b""),
             }
 
         return {

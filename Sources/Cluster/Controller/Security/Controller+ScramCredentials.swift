@@ -110,9 +110,9 @@ extension Controller {
         if upsertion.iterations > ScramCredential.iterationsMax {
             throw ControllerError(.unacceptableCredential, "Too many iterations")
         }
-        // Every client could compute the proof for an empty key.
-        if upsertion.saltedPassword.isEmpty {
-            throw ControllerError(.unacceptableCredential, "The salted password must not be empty")
+        // No password has a hash of another length, and a short one could be guessed. Mechanism 1 is SHA-256.
+        if upsertion.saltedPassword.count != (upsertion.mechanism == 1 ? 32 : 64) {
+            throw ControllerError(.unacceptableCredential, "Invalid salted password length")
         }
         if upsertion.salt.count > Self.saltBytesMax {
             throw ControllerError(.unacceptableCredential, "Salt is too long")

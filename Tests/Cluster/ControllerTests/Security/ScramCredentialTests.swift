@@ -26,7 +26,7 @@ struct ScramCredentialTests {
             upsertion.mechanism = mechanism
             upsertion.iterations = iterations
             upsertion.salt = ByteSlice([1])
-            upsertion.saltedPassword = ByteSlice([2])
+            upsertion.saltedPassword = ByteSlice([UInt8](repeating: 2, count: 32 * Int(max(1, mechanism))))
             return upsertion
         }
         return request
@@ -55,11 +55,20 @@ struct ScramCredentialTests {
     ) throws -> (outcomes: [String], records: [MetadataRecord]) {
         let result = try test.run { controller, context in
             controller.alterUserScramCredentials(request, context: context) { upsertion in
-                (upsertion.saltedPassword.array + [3], upsertion.saltedPassword.array + [4])
+                ([upsertion.saltedPassword.array[0], 3], [upsertion.saltedPassword.array[0], 4])
             }
         }
         let outcomes = result.response.results.map { "\($0.user): \($0.errorCode) \($0.errorMessage ?? "-")" }
         return (outcomes, result.records)
+    }
+
+    @Test("a salted password needs the length of its mechanism's hash", arguments: [(Int8(1), 1), (1, 64), (2, 32)])
+    func passwordLength(mechanism: Int8, count: Int) throws {
+        var test = try TestController()
+        var request = self.request(set: [("alice", mechanism, 4096)])
+        request.upsertions[0].saltedPassword = ByteSlice([UInt8](repeating: 2, count: count))
+        let outcomes = try self.alter(&test, request).outcomes
+        #expect(outcomes == ["alice: \(ErrorCode.unacceptableCredential) Invalid salted password length"])
     }
 
     @Test("credentials are set, replaced and removed, once per user and request")
