@@ -109,6 +109,7 @@ extension Controller {
         guard entity.isAddress ? change.key == ClientQuotaEntity.connectionRateKey : key != nil else {
             return "Invalid configuration key \(change.key)"
         }
+        guard change.value.isFinite else { return "Quota \(change.key) must be a finite number" }
         guard change.value > 0 else { return "Quota \(change.key) must be greater than 0" }
         guard key?.isWhole ?? true else { return nil }
         guard change.value < (entity.isAddress ? 0x1p31 : 0x1p63) else {

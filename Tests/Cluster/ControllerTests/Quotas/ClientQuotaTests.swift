@@ -72,6 +72,7 @@ import Testing
             Self.entry([("user", "c")], [("producer_byte_rate", -1)]),
             Self.entry([("user", "d")], [("producer_byte_rate", 1.5)]),
             Self.entry([("user", "e")], [("producer_byte_rate", 1e300)]),
+            Self.entry([("user", "i")], [("request_percentage", .infinity)]),
             Self.entry([("user", "f")], [("producer_byte_rate", .nan)]), Self.entry([("user", "g")], [good, good]),
         ]
         for entry in refused {
