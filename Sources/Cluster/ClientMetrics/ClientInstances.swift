@@ -5,7 +5,7 @@ package import ApusCore
 /// | From | To | Cause |
 /// |---|---|---|
 /// | unknown | active | a request of a client of which metrics are requested, if its share has room |
-/// | active | terminated | a push with `terminating` |
+/// | active | terminated | an accepted push with `terminating` |
 /// | active, terminated | unknown | a request of a client of which no metrics are requested any more |
 /// | active | unknown | no push for three intervals, and at least a minute |
 /// | terminated | unknown | a minute, in which the last values can be scraped |
@@ -80,6 +80,7 @@ package struct ClientInstances: Sendable {
     package mutating func getSubscription(
         _ subscription: ClientSubscription, of client: TelemetryClient, now: Instant
     ) -> OnGetSubscription {
+        guard client.instanceID > KafkaUUID.clusterMetadata else { return .refuse(.invalidRequest) }
         let key = Key(client)
         guard !subscription.metrics.isEmpty else {
             self.remove(key)
@@ -113,13 +114,13 @@ package struct ClientInstances: Sendable {
         defer { self.instances[key] = instance }
         guard !instance.client.isTerminated else { return .respond(.invalidRequest) }
         if !isTerminating, let next = instance.nextPushAt, now < next { return .respond(.throttlingQuotaExceeded) }
-        instance.client.isTerminated = isTerminating
         instance.expiresAt = now + (isTerminating ? Self.lifetimeMin : Self.lifetime(subscription))
         instance.nextPushAt = now + subscription.interval - Self.tolerance
         guard subscriptionID == subscription.id else {
             instance.nextGetAt = nil
             return .respond(.unknownSubscriptionID)
         }
+        instance.client.isTerminated = isTerminating
         instance.nextGetAt = instance.nextPushAt
         return .read
     }
@@ -137,6 +138,7 @@ package struct ClientInstances: Sendable {
         defer { self.instances[key] = instance }
         switch result {
         case .failure(let refusal):
+            instance.client.isTerminated = false
             if refusal.code == .unsupportedCompressionType { instance.nextGetAt = nil }
             self.replaceSeries(of: &instance, by: [])
             return refusal.code

@@ -104,12 +104,21 @@ struct ClientInstancesTests {
         #expect(try test.get() == .sendSubscription)
     }
 
-    @Test("a push needs an instance id that is not reserved", arguments: [KafkaUUID.zero, .clusterMetadata])
+    @Test("a request needs an instance id that is not reserved", arguments: [KafkaUUID.zero, .clusterMetadata])
     func reserved(id: KafkaUUID) throws {
         var test = Harness()
         var client = TelemetryClient.numbered(1)
         client.instanceID = id
         #expect(try test.push(by: client) == .invalidRequest)
+        #expect(try test.get(client) == .refuse(.invalidRequest))
+    }
+
+    @Test("a terminating push that is refused can be repeated")
+    func refusedTermination() throws {
+        var test = Harness()
+        #expect(try test.push(knowing: "other", isTerminating: true) == .unknownSubscriptionID)
+        #expect(try test.push(isTerminating: true, compression: 9) == .unsupportedCompressionType)
+        #expect(try test.push(isTerminating: true) == .noError)
     }
 
     @Test("the terminating push is never early, is the last one, and stays for a minute")
