@@ -145,11 +145,18 @@ def test_the_configs_command_manages_subscriptions(site, apus):
     await_advertised(site, False)
 
 
+def test_a_pattern_may_have_equals_signs(site):
+    """Kafka 4.3.1 refuses these."""
+    for pattern in ("a=b", "(?=a).*", ""):
+        assert alter(site.port, "equals", {"match": f"client_id={pattern}"}) == 0
+    assert alter(site.port, "equals", {"match": None}) == 0
+
+
 CHANGES = [
     *({"interval.ms": value} for value in ["99", "100", " 200 ", "3600000", "3600001", "-1", "x", "", "9999999999"]),
     *({"metrics": value} for value in ["", "*", "a, b", "a,a", "a,,b", "*,a"]),
     *({"match": value} for value in [
-        "", "client_id", "client_id=", "client_id= ", "=a", "client_id=a=", "client_id=a=b", " client_id = a ", "host=a", "client_id=(",
+        "", "client_id", "=a", "client_id=a=", " client_id = a ", "host=a", "client_id=(",
         "client_id=a,client_id=b", "client_id=a,client_id=a", "client_id=a{1,2}", "client_source_port=\\d+,client_instance_id=.*"]),
     {"unknown": "1"}, {"unknown": None}, {"metrics": None}]
 

@@ -2,8 +2,6 @@ import ApusCore
 import JavaPatterns
 
 /// Which clients push which of their metrics, and how often (KIP-714).
-///
-/// It accepts only what Kafka 4.3 accepts, so that Kafka can read the metadata.
 package struct MetricsSubscription: Sendable {
     /// Prefixes of metric names, or `*`.
     package let metrics: [String]
@@ -90,11 +88,9 @@ package struct MetricsSubscription: Sendable {
         func refusal(_ reason: String) -> Refusal {
             Refusal(isMalformedValue: true, message: "The entry \(Self.quoted(entry)) of match \(reason).")
         }
-        var parts = entry.utf8.split(separator: UInt8(ascii: "="), omittingEmptySubsequences: false)
+        let parts = entry.utf8.split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
             .map { String(decoding: $0, as: UTF8.self) }
-        // Java's `split` drops empty parts at the end.
-        while parts.last?.isEmpty == true { parts.removeLast() }
-        guard parts.count == 2 else { throw refusal("must be SELECTOR=PATTERN, with one equals sign") }
+        guard parts.count == 2 else { throw refusal("must be SELECTOR=PATTERN") }
         guard let selector = Selector(rawValue: parts[0].trimmed) else {
             throw refusal("must begin with one of \(Selector.allCases.map(\.rawValue).joined(separator: ", "))")
         }

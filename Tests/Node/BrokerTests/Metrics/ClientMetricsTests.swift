@@ -152,7 +152,7 @@ struct ClientMetricsTests {
             ["other": "1"]: .invalidRequest, ["interval.ms": "99"]: .invalidRequest,
             ["interval.ms": "3600001"]: .invalidRequest, ["interval.ms": "x"]: .invalidConfig,
             ["match": "host=a"]: .invalidConfig, ["match": "client_id=("]: .invalidConfig,
-            ["match": "client_id=a=b"]: .invalidConfig, ["match": String(repeating: "x", count: 32767)]: .invalidConfig,
+            ["match": "client_id"]: .invalidConfig, ["match": String(repeating: "x", count: 32767)]: .invalidConfig,
         ]
         for (configs, error) in refused { #expect(try test.subscribe(configs) == error) }
         #expect(try test.subscribe(["metrics": "*"], name: "") == .invalidRequest)
