@@ -3,7 +3,7 @@
 import secrets
 
 import pytest
-from cluster import wait_until
+from cluster import KAFKA, wait_until
 from differential.sequences import MINUTES_10, assignment, subscription
 from differential.side import ANY_ACL, PROGRAMS, running_program
 
@@ -336,6 +336,12 @@ def test_an_operation_of_a_newer_client_fails_only_its_entry(ask):
     assert [ask("DescribeAcls", 3, **newer)[name] for name in ("ErrorCode", "Resources")] == [0, []]
     results = ask("DeleteAcls", 3, Filters=[newer, ANY_ACL])["FilterResults"]
     assert [(result["ErrorCode"], len(result["MatchingAcls"])) for result in results] == [(INVALID_REQUEST, 0), (0, 1)]
+
+
+def test_metadata_leaves_out_a_topic_without_name_and_id(side, ask):
+    if side.program == KAFKA:
+        pytest.skip("Kafka 4.3.1 fails with an internal error")
+    assert codes(ask("Metadata", 12, Topics=[{"Name": None}, {"Name": "~a"}])["Topics"]) == [0]
 
 
 def test_an_empty_salted_password_is_refused(ask):

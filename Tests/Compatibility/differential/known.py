@@ -171,6 +171,14 @@ def topic_names_and_ids(difference):
 
 
 @known()
+def topic_without_name_and_id(difference: Difference) -> bool:
+    step, kafka = difference.step, difference.responses[0]
+    if step.api != "Metadata" or not ("Connection" in kafka or UNKNOWN_SERVER_ERROR in errors(kafka)):
+        return False
+    return any(topic["Name"] is None and topic.get("TopicId", "none") == "none" for topic in step.fields["Topics"] or [])
+
+
+@known()
 def replaced_request(difference):
     return difference.kafka == ["silent"] and difference.responses[1].get("ErrorCode") == REBALANCE_IN_PROGRESS
 

@@ -55,7 +55,9 @@ struct MetadataHandler: Sendable {
         // Duplicate topics are answered once. The name of a topic with an id is ignored.
         var named: Set<NamedTopic> = []
         var topics = wanted.filter {
-            named.insert(NamedTopic(name: $0.topicId == .zero ? $0.name : nil, id: $0.topicId)).inserted
+            // Clients cannot read a result without a name and an id.
+            if request.apiVersion >= 12, $0.name == nil, $0.topicId == .zero { return false }
+            return named.insert(NamedTopic(name: $0.topicId == .zero ? $0.name : nil, id: $0.topicId)).inserted
         }
         .map { listing.topic($0) }
         if !suspected.isEmpty, loop.now < request.receivedAt + Self.electionWaitMax,
