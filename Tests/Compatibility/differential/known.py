@@ -11,7 +11,7 @@ from differential.side import Step
 UNKNOWN_SERVER_ERROR, INVALID_TOPIC, REBALANCE_IN_PROGRESS, INVALID_REQUEST = -1, 17, 27, 42
 INVALID_TXN_STATE, BROKER_ID_NOT_REGISTERED, TRANSACTION_ABORTABLE, INVALID_REGULAR_EXPRESSION = 48, 102, 120, 128
 OFFSET_METADATA_TOO_LARGE, ILLEGAL_GENERATION, OUT_OF_ORDER, GROUP_ID_NOT_FOUND = 12, 22, 45, 69
-OFFSET_OUT_OF_RANGE, MAX_TIMESTAMP = 1, -3
+OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID, MAX_TIMESTAMP = 1, 3, 100, -3
 GROUP_APIS = {
     "JoinGroup",
     "SyncGroup",
@@ -245,6 +245,12 @@ def offsets_when_out_of_range(difference):
 def session_with_long_name(difference):
     fields = difference.step.fields
     return fields.get("SessionEpoch", -1) != -1 and any(len(topic.get("Topic", "")) > 249 for topic in fields["Topics"])
+
+
+@known(ends_run=True)
+def session_with_unknown_partition(difference: Difference) -> bool:
+    is_ended = difference.field == "SessionId" and difference.apus == [0]
+    return is_ended and bool(errors(difference.responses[1]) & {UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID})
 
 
 @known(ends_run=True)

@@ -107,3 +107,10 @@ package struct FetchPartitionAnswer: Equatable, Sendable {
     /// False if the client ignores the offsets. The next response must then contain the partition too.
     var hasUsableOffsets: Bool { self.error == .noError && !self.hasRedirection }
 }
+
+extension ErrorCode {
+    /// Whether the partition does not exist for its reader.
+    package var hidesPartition: Bool {
+        self == .unknownTopicOrPartition || self == .unknownTopicID || self == .topicAuthorizationFailed
+    }
+}

@@ -23,7 +23,7 @@ package enum FetchContext: Equatable, Sendable {
     case sessionless
     /// Fetch the partitions of the request, then call `open` and respond with the session id that it returns.
     case full
-    /// Fetch the partitions of the session (`list`), then call `finish` and respond with this session id.
+    /// Fetch the partitions of the session (`list`), then call `finish` and respond with `sessionID(after:)`.
     case incremental(FetchSessionTurn)
 }
 
@@ -116,6 +116,7 @@ package struct FetchSessionCache: Sendable {
         now: Instant
     ) -> Int32 {
         guard !partitions.isEmpty, partitions.count <= Self.partitionsMax,
+            Self.mayKeep(answers, isFollower: request.isFollower),
             self.makeSpace(for: partitions.count, isFollower: request.isFollower, now: now),
             self.makeRoom(isFollower: request.isFollower, count: partitions.count, now: now)
         else { return 0 }
@@ -146,7 +147,20 @@ package struct FetchSessionCache: Sendable {
             answers[position].isIncluded = self.sessions[turn.slot]?.mustTell(answers[position]) ?? true
             if answers[position].isUpToDate { self.sessions[turn.slot]?.settle(Int(answers[position].slot)) }
         }
+        let isFollower = self.sessions[turn.slot]?.isPrivileged == true
+        if !Self.mayKeep(answers, isFollower: isFollower) { self.remove(turn.sessionID) }
         return .noError
+    }
+
+    /// The session id for the response after `finish`; 0 if the session has ended.
+    package func sessionID(after turn: FetchSessionTurn) -> Int32 {
+        self.sessions[turn.slot]?.id == turn.sessionID ? turn.sessionID : 0
+    }
+
+    /// A consumer must not fill the cache with partitions that it invents or may not read. A follower may know a new topic
+    /// before its leader.
+    private static func mayKeep(_ answers: [FetchPartitionAnswer], isFollower: Bool) -> Bool {
+        isFollower || !answers.contains { $0.error.hidesPartition }
     }
 
     // MARK: - Settled partitions

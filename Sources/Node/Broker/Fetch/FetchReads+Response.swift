@@ -34,8 +34,10 @@ extension FetchReads {
                     now: self.loop.now)
             }
         case .incremental(let turn):
-            response.errorCode = self.source.loops.fetchSessions.withLock { $0.finish(turn, answers: &answers) }
-            response.sessionId = turn.sessionID
+            self.source.loops.fetchSessions.withLock {
+                response.errorCode = $0.finish(turn, answers: &answers)
+                response.sessionId = $0.sessionID(after: turn)
+            }
             if response.errorCode == .noError { self.awaitChanges(of: answers, turn) }
         }
         if response.errorCode == .noError {

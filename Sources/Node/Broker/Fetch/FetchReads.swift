@@ -225,10 +225,3 @@ struct FetchReads {
         return reply
     }
 }
-
-extension ErrorCode {
-    /// Whether the partition does not exist for its reader.
-    var hidesPartition: Bool {
-        self == .unknownTopicOrPartition || self == .unknownTopicID || self == .topicAuthorizationFailed
-    }
-}

@@ -61,6 +61,20 @@ import Testing
         return partitions.map(\.request.key.partition.rawValue)
     }
 
+    @Test(
+        "only a follower has a session with a partition that is unknown or forbidden",
+        arguments: [ErrorCode.unknownTopicID, .unknownTopicOrPartition, .topicAuthorizationFailed], [false, true])
+    mutating func hiddenPartition(error: ErrorCode, isFollower: Bool) throws {
+        let answers = [self.answer(0, error: error)]
+        let opened = self.cache.open(
+            self.head(0, 0, follower: isFollower), partitions: [self.asked(0)], answers: answers, now: self.now)
+        #expect((opened != 0) == isFollower)
+        let id = self.open(1, follower: isFollower)
+        let turn = try self.started(id, 1)
+        #expect(self.told(turn, answers) == [0])
+        #expect(self.cache.sessionID(after: turn) == (isFollower ? id : 0))
+    }
+
     /// The answers that a response contains.
     private mutating func told(_ turn: FetchSessionTurn, _ answers: [FetchPartitionAnswer]) -> [Int32] {
         var answers = answers
