@@ -92,6 +92,7 @@ def node_for(apus, tmp_path, issuer, monkeypatch):
         prefix = "listener.name.sasl_plaintext.oauthbearer"
         return secured_node(apus, tmp_path, "SASL_PLAINTEXT", [
             "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.expected.audience=kafka",
+            "sasl.oauthbearer.expected.issuer=https://issuer",
             f"{prefix}.sasl.server.callback.handler.class={HANDLER}",
             f"{prefix}.sasl.jaas.config={jaas(MODULE, **trust)}",
             *(f"sasl.oauthbearer.jwks.endpoint.{setting}" for setting in (f"url={url}", *settings))])
@@ -113,6 +114,19 @@ def refusal(node):
                          timeout=20, check=False)
     assert out.returncode == 1, out.stderr
     return out.stderr
+
+
+@pytest.mark.parametrize(("name", "claim"), [("issuer", "iss"), ("audience", "aud")])
+def test_a_claim_is_left_unchecked_only_on_request(node_for, issuer, name, claim):
+    node = node_for(f"file://{issuer.keys}")
+    properties = node.folder / "server.properties"
+    properties.write_text(f"{properties.read_text()}\nsasl.oauthbearer.expected.{name}=\n")
+    check = subprocess.run([node.program, "server", "--check", properties], capture_output=True, text=True, check=False)
+    assert check.returncode == 1 and f"set sasl.oauthbearer.expected.{name}" in check.stdout + check.stderr
+    assert f"set sasl.oauthbearer.expected.{name}" in refusal(node)
+    properties.write_text(f"{properties.read_text()}sasl.oauthbearer.allow.unverified.{name}=true\n")
+    with serving(node):
+        assert is_accepted(node, issuer.token("alice", **{claim: "other"})[0])
 
 
 def test_the_first_login_succeeds_although_the_first_requests_for_keys_fail(node_for, mock, issuer):
@@ -221,6 +235,7 @@ def test_the_token_endpoint_is_reached_by_proxy_and_redirect(apus, tmp_path, moc
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
             "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER",
             f"{prefix}.sasl.server.callback.handler.class={HANDLER}", "sasl.oauthbearer.expected.audience=kafka",
+            "sasl.oauthbearer.expected.issuer=https://issuer",
             f"{prefix}.sasl.login.callback.handler.class={OAUTH}.OAuthBearerLoginCallbackHandler",
             f"{prefix}.sasl.jaas.config={jaas(MODULE, clientId='node', clientSecret='secret', **trust)}",
             f"sasl.oauthbearer.jwks.endpoint.url=file://{issuer.keys}",

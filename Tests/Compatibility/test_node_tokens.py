@@ -74,6 +74,7 @@ def signed(apus, tmp_path, provider):
     trust = {"ssl.truststore.type": "PEM", "ssl.truststore.location": tmp_path / "provider.pem"}
     cluster = make_cluster(apus, tmp_path, "OAuthBearerValidatorCallbackHandler", jaas(MODULE, clientId="node", scope=SCOPE, **trust), [
         f"sasl.login.callback.handler.class={OAUTH}.OAuthBearerLoginCallbackHandler", "sasl.oauthbearer.expected.audience=kafka",
+        "sasl.oauthbearer.expected.issuer=https://issuer",
         f"sasl.oauthbearer.jwks.endpoint.url={keys}", f"sasl.oauthbearer.token.endpoint.url={tokens}",
         f"sasl.oauthbearer.client.credentials.client.secret={SECRET}",
         f"listener.name.internal.sasl.oauthbearer.token.endpoint.url={file}"])

@@ -120,6 +120,7 @@ def test_settings_decide_which_signed_tokens_are_valid(apus, tmp_path, monkeypat
     tokens = {"usual": usual, "early": issuer.token("alice", nbf=expiry - 300)[0], "email": issuer.token(None, email="alice")[0]}
     monkeypatch.setenv("KAFKA_OPTS", f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file://{issuer.keys}")
     lines = ["sasl.enabled.mechanisms=OAUTHBEARER", f"sasl.oauthbearer.{setting}", "sasl.oauthbearer.expected.audience=kafka",
+             "sasl.oauthbearer.expected.issuer=https://issuer",
              f"listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class={HANDLER}",
              f"sasl.oauthbearer.jwks.endpoint.url=file://{issuer.keys}"]
     with serving(secured_node(apus, tmp_path, "SASL_PLAINTEXT", lines)) as node:

@@ -26,7 +26,7 @@ package enum NodeCheck {
         }
         for listener in configuration.listeners.listeners {
             look { () throws(StartError) in _ = try ListenerConfiguration(listener, security) }
-            look { () throws(StartError) in try security.checkPasswords(of: listener) }
+            look { () throws(StartError) in try security.checkLogins(of: listener) }
         }
         for listener in configuration.management.listeners {
             look { () throws(StartError) in try security.checkExposure(ofManagement: listener) }

@@ -134,6 +134,7 @@ struct ConfigResolverTests {
         let found = described.filter {
             !$0.name.hasPrefix("apus.") && !$0.name.hasPrefix("confluent.")
                 && !$0.name.hasPrefix("errors.deadletterqueue.")
+                && !$0.name.hasPrefix("sasl.oauthbearer.allow.unverified.")
         }.map(Self.line)
         let expected = try Fixture.lines("describe-broker-kafka-4.3.1").map {
             $0[0].replacing(

@@ -25,6 +25,7 @@ struct ConfigTableTests {
         let added = Set(
             ConfigTable.broker.keys.map(\.name).filter {
                 $0.hasPrefix("apus.") || $0.hasPrefix("errors.deadletterqueue.")
+                    || $0.hasPrefix("sasl.oauthbearer.allow.unverified.")
             })
         #expect(ConfigTable.broker.keys.count - added.count == expected.filter { $0.hasPrefix("broker") }.count)
     }

@@ -71,6 +71,12 @@ extension BrokerConfigs {
             "sasl.login.retry.backoff.max.ms", .long, "10000", .low,
             "The maximum backoff after failed logins."),
         ConfigKey(
+            "sasl.oauthbearer.allow.unverified.audience", .boolean, "false", .medium,
+            "Without an expected audience, accepts tokens for any audience."),
+        ConfigKey(
+            "sasl.oauthbearer.allow.unverified.issuer", .boolean, "false", .medium,
+            "Without an expected issuer, accepts tokens of any issuer."),
+        ConfigKey(
             "sasl.oauthbearer.assertion.algorithm", .string, "RS256", valid: .oneOfIgnoringCase(["ES256", "RS256"]),
             .medium,
             "The algorithm that signs a JWT assertion."),

@@ -115,11 +115,14 @@ extension ListenerSecurity {
         return ClientLogin(mechanism, user: user, password: password)
     }
 
-    /// Throws if the listener has PLAIN, and its users cannot be read. Blocks on the disk.
-    package func checkPasswords(of listener: ListenerEndpoint) throws(StartError) {
+    /// Throws if the listener lacks the users for PLAIN, or the expected claims for OAUTHBEARER. Blocks on the disk.
+    package func checkLogins(of listener: ListenerEndpoint) throws(StartError) {
         guard listener.securityProtocol.usesSASL else { return }
         let file = try LoginFile.ofProcess()
         let mechanisms = ConfigValue.entries(self.configuration.value("sasl.enabled.mechanisms", listener: listener))
+        if mechanisms.contains(Mechanism.oauthBearer.rawValue) {
+            try BearerConfiguration.checkClaims(of: listener, in: self.configuration)
+        }
         guard mechanisms.contains(Mechanism.plain.rawValue) else { return }
         let module: LoginModule?
         do throws(ConfigurationError) {

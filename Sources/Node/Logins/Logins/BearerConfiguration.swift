@@ -36,6 +36,7 @@ struct BearerConfiguration {
         let key = "\(self.listener.configPrefix)\(mechanism.lowercased()).\(Self.handlerKey)"
         switch self.configuration.mechanismValue(Self.handlerKey, listener: self.listener, mechanism: mechanism) {
         case Self.signed?:
+            try Self.checkClaims(of: self.listener, in: self.configuration)
             return self.withGroups(try self.signedRules(module?.options ?? [:]))
         case Self.unsigned?:
             self.log.warn(
@@ -46,6 +47,24 @@ struct BearerConfiguration {
             throw self.error("\(key) is missing; use \(Self.signed) for signed tokens")
         case let other?:
             throw self.error("\(key)=\(other): this handler is for another mechanism; use \(Self.signed)")
+        }
+    }
+
+    /// Throws if the listener takes signed tokens without checking who has issued them, or for whom. A provider may sign the
+    /// tokens of other tenants and services with the same keys.
+    static func checkClaims(of listener: ListenerEndpoint, in configuration: BrokerConfiguration) throws(StartError) {
+        let mechanism = Mechanism.oauthBearer.rawValue
+        guard configuration.mechanismValue(Self.handlerKey, listener: listener, mechanism: mechanism) == Self.signed
+        else { return }
+        for claim in ["issuer", "audience"] {
+            let expected = "sasl.oauthbearer.expected.\(claim)"
+            let waiver = "sasl.oauthbearer.allow.unverified.\(claim)"
+            guard ConfigValue.entries(configuration.value(expected, listener: listener, mechanism: mechanism)).isEmpty,
+                configuration.value(waiver, listener: listener, mechanism: mechanism)?.lowercased() != "true"
+            else { continue }
+            throw StartError(
+                .listener,
+                "listener \(listener.name): set \(expected), or \(waiver)=true to accept tokens with any \(claim)")
         }
     }
 

@@ -19,7 +19,7 @@ package struct BearerRules: Sendable {
     package var requiredScope: [String] = []
     /// The required issuer; nil accepts any.
     package var issuer: String?
-    /// The accepted audiences. If there are none, tokens with an audience are rejected, as in Kafka.
+    /// The accepted audiences; empty accepts any.
     package var audiences: [String] = []
     /// The tolerance for clock differences to the issuer.
     package var clockSkew = Interval.seconds(30)
@@ -82,10 +82,7 @@ package struct BearerRules: Sendable {
     }
 
     private func isAudience(_ value: JSONValue?) -> Bool {
-        // Without a signature, the audience proves nothing.
-        if case .none = self.signatures { return true }
-        guard let value else { return self.audiences.isEmpty }
-        return (value.strings ?? []).contains { self.audiences.contains($0) }
+        self.audiences.isEmpty || (value?.strings ?? []).contains { self.audiences.contains($0) }
     }
 
     private func hasScope(_ value: JSONValue?) -> Bool {
