@@ -4,14 +4,14 @@ import secrets
 import shutil
 
 import pytest
-from cluster import wait_until
+from cluster import KAFKA, wait_until
 from differential.batches import append_to_log, built
 from differential.data_path import ENDLESS_WAIT, INT_MAX
 from differential.planted import LAST_EPOCH, planted_prefix
 from differential.side import PROGRAMS, Step, running_program
 from live_copy import copy_live
 
-OUT_OF_ORDER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE = 45, 47, 48
+OUT_OF_ORDER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, PRODUCER_FENCED = 45, 47, 48, 90
 # Of a batch with one value of 40 bytes.
 SIZE = 108
 
@@ -193,7 +193,7 @@ def test_a_timeout_in_the_last_epoch_gives_a_new_producer_id(node):
     assert (ended["ErrorCode"], ended["ProducerEpoch"], producer == state["ProducerId"]) == (0, 0, False)
     time_out(producer, 0)
     assert append(node, 1, (producer, 0, 0), "~short") == (INVALID_PRODUCER_EPOCH, -1)
-    assert end(producer, 0, True)["ErrorCode"] == INVALID_TXN_STATE
+    assert end(producer, 0, True)["ErrorCode"] == (INVALID_TXN_STATE if node.program == KAFKA else PRODUCER_FENCED)
 
 
 def test_a_segment_ends_before_its_relative_offsets_do(side):

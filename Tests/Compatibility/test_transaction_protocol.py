@@ -7,9 +7,9 @@ import pytest
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.admin import DescribeTransactionsRequest, ListTransactionsRequest
-from kafka.protocol.producer import AddPartitionsToTxnRequest
+from kafka.protocol.producer import AddPartitionsToTxnRequest, EndTxnRequest
 
-from cluster import Cluster, create_topic, free_port, kafka_tool, wait_until
+from cluster import Cluster, create_topic, free_port, kafka_tool, paused, wait_until
 from coordinator_keys import same_partition
 from tools import needs_kafka
 from topics import new_topic
@@ -53,7 +53,7 @@ def test_initializing_over_an_open_transaction(client, keeps, epoch):
 def test_ending(client):
     client.initialize()
     one, (zero, next_zero) = client.id, (client.epoch, 1)
-    assert client.end(True) == (INVALID_TXN_STATE, (-1, -1)), "there is nothing to commit"
+    assert client.end(True, version=4) == INVALID_TXN_STATE, "there is nothing to commit"
     assert client.end(False) == (NONE, (one, next_zero)), "an abort gives a new epoch all the same"
     assert client.end(False) == (NONE, (one, next_zero)), "and the same when it is repeated"
     client.epoch = 1
@@ -65,6 +65,7 @@ def test_ending(client):
     assert client.end(True, producer=(one + 1000, 2)) == (INVALID_PRODUCER_ID_MAPPING, (-1, -1))
     assert client.end(True, version=1, producer=(one, 0)) == INVALID_PRODUCER_EPOCH
     assert client.end(True, version=4, producer=(one, 0)) == PRODUCER_FENCED
+    assert client.end(True, producer=(one, 2)) == (NONE, (one, 3)), "an empty commit gives a new epoch"
 
 
 def test_older_clients_add_partitions_and_keep_their_epoch(client):
@@ -217,14 +218,47 @@ def test_deleted_topic_does_not_block_the_end(cluster, client):
 
 
 def test_timeout(client):
-    """Version 4 is fenced, version 5 learns the result of its transaction."""
+    """A commit is fenced. With version 5, an abort returns the next epoch."""
     client.initialize(timeout=1000)
     assert client.produce(b"a") == NONE
     wait_until(lambda: client.latest() == 2, 40, "the coordinator aborts it")
     assert client.end(True, version=4) == PRODUCER_FENCED
-    assert client.end(True) == (INVALID_TXN_STATE, (-1, -1))
+    assert client.end(True) == (PRODUCER_FENCED, (-1, -1))
     assert client.end(False) == (NONE, (client.id, 1))
     assert client.initialize(producer=(client.id, 0)) == NONE and client.epoch == 1
+
+
+def test_an_epoch_bump_is_repeated_after_a_restart(own_cluster):
+    client = Transactional(own_cluster, "bumped")
+    client.initialize()
+    first = (client.id, 0)
+    assert client.initialize(producer=first) == NONE and client.epoch == 1
+    own_cluster.stop()
+    own_cluster.start()
+    assert client.initialize(producer=first) == NONE and client.epoch == 1
+
+
+@pytest.mark.parametrize("version", [4, 5])
+def test_a_coordinator_that_wakes_up_replaced_sends_a_commit_on(own_cluster, version):
+    """Its state says that the last transaction is committed, and that no other has begun."""
+    create_topic(AdminClient(own_cluster.settings()), NewTopic("led-by-0", 1, replica_assignment=[[0, 1, 2]]))
+    client = Transactional(own_cluster, "led-by-0")
+    # Node 0 is asked for coordinators, so it must keep running.
+    while (former := client._coordinator()) == 0:
+        client.identifier += "x"
+    client.initialize()
+    assert client.add(client.topic) == {client.topic: NONE}
+    assert client.end(True, version=4) == NONE
+    wait_until(lambda: client.end(True, version=4, passing=set()) == NONE, 20, "the transaction is complete")
+    wait_until(lambda: own_cluster.is_in_sync("__transaction_state"), 30, "all replicas are in sync")
+    with Wire(own_cluster.port + former) as wire:
+        with paused(own_cluster.processes[former]):
+            wait_until(lambda: client._coordinator() != former, 30, "the coordinator is replaced")
+            assert client.add(client.topic) == {client.topic: NONE}
+            commit = wire.tell(EndTxnRequest, version, transactional_id=client.identifier, producer_id=client.id,
+                               producer_epoch=client.epoch, committed=True)
+        assert wire.receive(commit).error_code in PASSING
+    assert client.end(True) == (NONE, (client.id, 1))
 
 
 def test_listing(cluster, client):

@@ -7,7 +7,7 @@ package import StateMachine
 package struct Transaction: Hashable, Sendable {
     /// Transitions: empty -> ongoing when the first partition is added; ongoing -> prepareCommit or prepareAbort when
     /// the transaction is committed or aborted; prepareX -> completeX when all markers are written; completeX ->
-    /// ongoing or empty. Aborting without partitions moves from any state except prepareX to prepareAbort.
+    /// ongoing or empty. Ending without partitions moves from empty or completeX to prepareX.
     package enum State: Int8, CaseIterable, Sendable {
         case empty = 0
         case ongoing = 1
@@ -41,7 +41,7 @@ package struct Transaction: Hashable, Sendable {
     /// `none`.
     package var nextProducerID: ProducerID = .none
     package var epoch: ProducerEpoch
-    /// The previous epoch of the same producer; `none` if another producer may have had it. Not stored.
+    /// The previous epoch of the same producer; `none` if another producer may have had it.
     package var lastEpoch: ProducerEpoch = .none
     package var timeoutMilliseconds: Int32
     /// The partitions in ascending order; only in the states ongoing, prepareCommit and prepareAbort.

@@ -73,9 +73,12 @@ extension TransactionCoordinator {
             if request.isCommit, request.hasBinnedTopic { return Self.answer(call, .refused(.transactionAbortable)) }
         case .completeCommit where isRetry && request.isCommit, .completeAbort where isRetry && !request.isCommit:
             return self.repeatEnd(call, request, known)
+        case .completeAbort where isRetry:
+            // The coordinator has aborted the transaction, for example after its timeout.
+            return Self.answer(call, .refused(.producerFenced))
         case .empty, .completeCommit, .completeAbort, .prepareCommit, .prepareAbort:
-            // The transaction has no partitions, so it cannot be committed. An abort still increases the epoch.
-            if isRetry || request.isCommit { return Self.answer(call, .refused(.invalidTxnState)) }
+            // The end of a transaction without partitions only increases the epoch.
+            if isRetry { return Self.answer(call, .refused(.invalidTxnState)) }
         }
         var next = ProducerID.none
         if known.isEpochExhausted {

@@ -48,6 +48,7 @@ extension TransactionRecord {
         value.previousProducerId = transaction.previousProducerID
         value.nextProducerId = transaction.nextProducerID
         value.producerEpoch = transaction.epoch
+        value.lastProducerEpoch = transaction.lastEpoch
         value.transactionTimeoutMs = transaction.timeoutMilliseconds
         value.transactionStatus = transaction.state.rawValue
         value.transactionLastUpdateTimestampMs = transaction.updatedAt.rawValue
@@ -100,10 +101,10 @@ extension Transaction {
                 topic.partitionIds.map { TopicPartition(topic: topic.topic, partition: $0) }
             }.sorted()
         }
-        self.lastEpoch = self.recoveredLastEpoch
+        self.lastEpoch = value.lastProducerEpoch == .none ? self.recoveredLastEpoch : value.lastProducerEpoch
     }
 
-    /// The previous epoch, if the end of a transaction increased the epoch. It can be derived from the stored value.
+    /// The previous epoch, if the end of a transaction increased the epoch. Kafka 4.3 does not store it.
     private var recoveredLastEpoch: ProducerEpoch {
         guard self.clientVersion >= 2 else { return .none }
         switch self.state {

@@ -29,13 +29,13 @@ struct LastEpochTests {
         if failsOver { try coordinator.failOver() }
         #expect(coordinator.markers.map(\.producer) == [.of(7, 32767)])
         coordinator.answerMarkers()
-        #expect(coordinator.end("t", self.last, isCommit: true) == .refused(.invalidTxnState))
+        #expect(coordinator.end("t", self.last, isCommit: true) == .refused(.producerFenced))
         #expect(coordinator.end("t", self.last, isCommit: false) == .producer(.of(1001, 0)))
         #expect(coordinator.add("t", .of(1001, 0), .a0) == .partitions([[.noError]]))
         coordinator.advance(milliseconds: 10_000)
         coordinator.answerMarkers()
         #expect(coordinator.add("t", .of(1001, 0), .a1) == .partitions([[.producerFenced]]))
-        #expect(coordinator.end("t", .of(1001, 0), isCommit: true) == .refused(.invalidTxnState))
+        #expect(coordinator.end("t", .of(1001, 0), isCommit: true) == .refused(.producerFenced))
     }
 
     @Test("is aborted by a later scan if no producer id is available")

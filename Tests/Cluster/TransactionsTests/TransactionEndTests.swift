@@ -72,16 +72,18 @@ struct TransactionEndTests {
         }
     }
 
-    @Test("Without partitions, an abort returns a new epoch and needs no markers, and a commit is rejected")
+    @Test("Without partitions, a commit or an abort returns a new epoch and needs no markers")
     func emptyTransaction() {
         var coordinator = Coordinator()
         _ = coordinator.initialize("t")
-        #expect(coordinator.end("t", .of(1001, 0), isCommit: true) == .refused(.invalidTxnState))
-        #expect(coordinator.end("t", .of(1001, 0), isCommit: false) == .producer(.of(1001, 1)))
+        #expect(coordinator.end("t", .of(1001, 0), isCommit: true, version: 0) == .refused(.invalidTxnState))
+        #expect(coordinator.end("t", .of(1001, 0), isCommit: true) == .producer(.of(1001, 1)))
+        #expect(coordinator.end("t", .of(1001, 0), isCommit: true) == .producer(.of(1001, 1)))
+        #expect(coordinator.log.map(\.transaction?.state) == [.empty, .prepareCommit, .completeCommit])
         #expect(coordinator.end("t", .of(1001, 1), isCommit: false) == .producer(.of(1001, 2)))
         #expect(coordinator.end("t", .of(1001, 1), isCommit: false) == .producer(.of(1001, 2)))
-        #expect(coordinator.end("t", .of(1001, 2), isCommit: true) == .refused(.invalidTxnState))
         #expect(coordinator.end("t", .of(1001, 2), isCommit: false, version: 0) == .producer(.of(1001, 2)))
+        #expect(coordinator.end("t", .of(1001, 2), isCommit: true) == .producer(.of(1001, 3)))
         #expect(coordinator.markers.isEmpty)
         #expect(coordinator.end("u", .of(1001, 0), isCommit: true) == .refused(.invalidProducerIDMapping))
     }
@@ -121,7 +123,7 @@ struct TransactionEndTests {
         #expect(coordinator.markers.map(\.isCommit) == [false])
         coordinator.answerMarkers()
         #expect(coordinator.end("t", .of(1001, 0), isCommit: true, version: 0) == .refused(.producerFenced))
-        #expect(coordinator.end("t", .of(1001, 0), isCommit: true) == .refused(.invalidTxnState))
+        #expect(coordinator.end("t", .of(1001, 0), isCommit: true) == .refused(.producerFenced))
         #expect(coordinator.end("t", .of(1001, 0), isCommit: false) == .producer(.of(1001, 1)))
     }
 }

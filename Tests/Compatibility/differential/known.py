@@ -11,7 +11,7 @@ from differential.side import Step
 UNKNOWN_SERVER_ERROR, INVALID_TOPIC, REBALANCE_IN_PROGRESS, INVALID_REQUEST = -1, 17, 27, 42
 INVALID_TXN_STATE, BROKER_ID_NOT_REGISTERED, TRANSACTION_ABORTABLE, INVALID_REGULAR_EXPRESSION = 48, 102, 120, 128
 OFFSET_METADATA_TOO_LARGE, ILLEGAL_GENERATION, OUT_OF_ORDER, GROUP_ID_NOT_FOUND = 12, 22, 45, 69
-OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID, MAX_TIMESTAMP = 1, 3, 100, -3
+OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID, MAX_TIMESTAMP, PRODUCER_FENCED = 1, 3, 100, -3, 90
 GROUP_APIS = {
     "JoinGroup",
     "SyncGroup",
@@ -213,6 +213,24 @@ def retry_for_last_epoch(difference):
     kafka, apus = difference.responses
     is_retry = difference.step.api == "InitProducerId" and difference.step.fields.get("ProducerEpoch") == LAST_EPOCH - 1
     return is_retry and errors(kafka) == {UNKNOWN_SERVER_ERROR} and apus.get("ProducerEpoch") == LAST_EPOCH
+
+
+def commit_errors(difference):
+    """The error codes of Kafka and Apus for a commit with EndTxn 5."""
+    step = difference.step
+    if step.api != "EndTxn" or step.version < 5 or not step.fields.get("Committed"):
+        return None
+    return tuple(response.get("ErrorCode") for response in difference.responses)
+
+
+@known(ends_run=True)
+def empty_commit(difference):
+    return commit_errors(difference) == (INVALID_TXN_STATE, 0)
+
+
+@known()
+def commit_after_abort(difference):
+    return commit_errors(difference) == (INVALID_TXN_STATE, PRODUCER_FENCED)
 
 
 # Fetches

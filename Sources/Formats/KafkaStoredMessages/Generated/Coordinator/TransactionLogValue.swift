@@ -24,6 +24,8 @@ public struct TransactionLogValue: KafkaMessage, Equatable {
     public var transactionStartTimestampMs: Int64 = 0
     /// Versions 1+.
     public var clientTransactionVersion: Int16 = 0
+    /// Versions 1+.
+    public var lastProducerEpoch: ProducerEpoch = -1
 
     public init() {}
 
@@ -58,6 +60,8 @@ public struct TransactionLogValue: KafkaMessage, Equatable {
                     self.clientTransactionVersion = try reader.readInt16()
                 case 3:
                     self.nextProducerEpoch = ProducerEpoch(rawValue: try reader.readInt16())
+                case 4:
+                    self.lastProducerEpoch = ProducerEpoch(rawValue: try reader.readInt16())
                 default:
                     try reader.skipTaggedField(tagged)
                 }
@@ -88,6 +92,7 @@ public struct TransactionLogValue: KafkaMessage, Equatable {
             if self.nextProducerId != -1 { taggedFieldCount += 1 }
             if self.clientTransactionVersion != 0 { taggedFieldCount += 1 }
             if self.nextProducerEpoch != -1 { taggedFieldCount += 1 }
+            if self.lastProducerEpoch != -1 { taggedFieldCount += 1 }
             writer.writeUnsignedVarint(taggedFieldCount)
             if self.previousProducerId != -1 {
                 let start = writer.beginTaggedField(0)
@@ -107,6 +112,11 @@ public struct TransactionLogValue: KafkaMessage, Equatable {
             if self.nextProducerEpoch != -1 {
                 let start = writer.beginTaggedField(3)
                 writer.writeInt16(self.nextProducerEpoch.rawValue)
+                writer.endTaggedField(from: start)
+            }
+            if self.lastProducerEpoch != -1 {
+                let start = writer.beginTaggedField(4)
+                writer.writeInt16(self.lastProducerEpoch.rawValue)
                 writer.endTaggedField(from: start)
             }
         }
