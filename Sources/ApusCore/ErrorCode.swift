@@ -302,6 +302,9 @@ extension ErrorCode {
         136: "CONTROLLER_ID_NOT_REGISTERED",
     ]
 
+    /// Whether this is an error after which a client does not retry the request.
+    public var isFinal: Bool { self != .noError && !self.isRetriable }
+
     /// Whether a client may retry the request.
     public var isRetriable: Bool {
         switch self.rawValue {

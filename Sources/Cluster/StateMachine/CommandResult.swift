@@ -10,6 +10,9 @@ package struct CommandResult<Record, Response> {
     /// Whether the response can be sent before earlier records are committed, because it does not depend on them. Only
     /// for a result without records.
     package var isImmediate: Bool
+    /// Whether a coordinator that may have been replaced must not send the response: it is a final error, or the client
+    /// would act on outdated state. The commit of records proves the leadership. Without records, the followers confirm it.
+    package var needsLeadership = false
 
     package init(records: [Record], response: Response, isAtomic: Bool = true, isImmediate: Bool = false) {
         precondition(!isImmediate || records.isEmpty, "a result with records cannot be immediate")
@@ -22,7 +25,15 @@ package struct CommandResult<Record, Response> {
     /// Creates a result with the same records and another response.
     package func replacing<Other>(response: Other) -> CommandResult<Record, Other> {
         CommandResult<Record, Other>(
-            records: self.records, response: response, isAtomic: self.isAtomic, isImmediate: self.isImmediate)
+            records: self.records, response: response, isAtomic: self.isAtomic, isImmediate: self.isImmediate
+        ).needingLeadership(if: self.needsLeadership)
+    }
+
+    /// Returns the result with `needsLeadership` set to the condition.
+    package func needingLeadership(if condition: Bool = true) -> CommandResult {
+        var result = self
+        result.needsLeadership = condition
+        return result
     }
 }
 

@@ -49,7 +49,9 @@ extension TransactionCoordinator {
         let effects = [TransactionEffect.answer(call, .partitions(codes))]
         let isBusy = codes.allSatisfy { $0.allSatisfy { $0 == .concurrentTransactions } }
         if records.isEmpty, isBusy { return .immediate(effects) }
-        return Decision(records: records, response: effects, isAtomic: false)
+        // A verification that succeeds is part of each transaction, and follows an addition that needed the leadership.
+        let isVerified = additions.allSatisfy(\.isVerification) && !codes.joined().contains(where: \.isFinal)
+        return Decision(records: records, response: effects, isAtomic: false).needingLeadership(if: !isVerified)
     }
 
     /// A version 2 producer may use its new epoch before its last transaction is complete. Therefore the check for a

@@ -285,12 +285,16 @@ extension TransactionCoordinator {
     }
 
     /// Creates a result without records. If the response does not depend on earlier records, it is sent immediately.
+    ///
+    /// A success needs the leadership too. A replaced coordinator would take a new commit for the retry of the last one.
     static func answer(_ call: CallID, _ answer: TransactionAnswer) -> Decision {
         switch answer {
-        case .needsProducerID, .refused(.concurrentTransactions), .transaction, .listing:
+        case .needsProducerID, .refused(.concurrentTransactions), .listing:
             .immediate([.answer(call, answer)])
+        case .transaction:
+            Decision.immediate([.answer(call, answer)]).needingLeadership()
         case .producer, .refused, .partitions, .done:
-            .answer([.answer(call, answer)])
+            Decision.answer([.answer(call, answer)]).needingLeadership()
         }
     }
 }

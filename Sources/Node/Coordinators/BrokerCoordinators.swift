@@ -148,6 +148,7 @@ package final class BrokerCoordinators: NodeComponent {
         self.transactions.stop()
         self.shareState.stop()
         self.ends.stop()
+        self.services.epochQuestions.stop()
         self.storage.execute {
             self.hangingTransactions.stop()
             completion()

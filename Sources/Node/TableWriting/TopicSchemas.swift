@@ -9,17 +9,9 @@ import TableRows
 ///
 /// A row cannot be decoded again. So a schema counts as missing only in a registry that is newer than the record.
 final class TopicSchemas {
-    /// What is known about `registry`, since the round has fixed its end offsets.
-    enum Freshness {
-        case unknown
-        /// It has all changes of the registry's leader.
-        case current
-        /// That leader has also shown that it still leads.
-        case confirmed
-    }
-
     var registry: Registry
-    var freshness = Freshness.unknown
+    /// Whether `registry` has all changes that were answered before the round has fixed its end offsets.
+    var isCurrent = false
     /// Whether a mirror may still copy a schema that is missing.
     var awaitsCopies = false
     /// Whether all writers of the topic may read the subjects with this `resource`.
@@ -53,7 +45,7 @@ final class TopicSchemas {
         if case .id(let id)? = name, self.registry.has(id: id, under: self.subject) {
             return self.accept(SchemaKey(id), for: .id(id), rivals: self.mayContradictOwnSubject)
         }
-        guard self.freshness != .unknown else { return .pending }
+        guard self.isCurrent else { return .pending }
         let subject = self.registry.resolve(self.subject, isReadable: self.isTrusted)
         let latest = self.registry.versions(of: subject).last { !$0.isDeleted }
         guard let name else {
@@ -63,7 +55,7 @@ final class TopicSchemas {
             return .pending
         }
         if let key = self.key(of: name) { return self.accept(key, for: name, rivals: self.mayBeOfProducer) }
-        guard self.freshness == .confirmed, !self.awaitsCopies else { return .pending }
+        guard !self.awaitsCopies else { return .pending }
         if case .id(let id) = name,
             self.registry.topicSubjects(with: id, near: self.subject).contains(where: {
                 self.hasGroupWriter($0.resource)

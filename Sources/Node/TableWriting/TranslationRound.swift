@@ -140,7 +140,7 @@ final class TranslationRound: @unchecked Sendable {
         schemas.isOpenToWriters = { services.access.writers(of: table.name, mayDescribe: $0) }
         schemas.hasGroupWriter = { services.access.hasGroupWriter(table.name, and: $0) }
         schemas.seesTopic = { services.access.isVisible(table.name, to: $0) }
-        if !table.hasRegistry { schemas.freshness = .confirmed }
+        if !table.hasRegistry { schemas.isCurrent = true }
         schemas.awaitsCopies = table.hasRegistry && plan.isMirror && !plan.hasWaited
         let output = OutputFiles(table: table.id.uuid, generation: state.generation, seed: job.seed)
         let translator = try Self.translator(state.columns, table, schemas)
@@ -272,7 +272,7 @@ final class TranslationRound: @unchecked Sendable {
                 "the subject \(self.job.table.name)-value has no schema; register one, or remove apus.table.values=latest"
             )
         }
-        guard self.schemas.freshness != .confirmed else {
+        guard !self.schemas.isCurrent else {
             let until = self.job.now + Self.schemaWaitTime
             let ends = Dictionary(uniqueKeysWithValues: self.plan.cursors.map { ($0.partition, $0.endOffset) })
             self.schemaWait.state.withLock { wait in
@@ -280,16 +280,14 @@ final class TranslationRound: @unchecked Sendable {
             }
             return try self.leavePartition("the mirror has not copied the schema of \(self.place) yet")
         }
-        // A confirmation costs a write, so it is the second attempt.
-        let isConfirmed = self.schemas.freshness == .current
-        registry.current(isConfirmed: isConfirmed) { result in
+        registry.current { result in
             self.job.run {
                 guard case .success(let current) = result else {
                     self.cause = "the schema registry does not respond: \(registry.absence)"
                     return try self.finish()
                 }
                 self.schemas.registry = current
-                self.schemas.freshness = isConfirmed ? .confirmed : .current
+                self.schemas.isCurrent = true
                 try next()
             }
         }

@@ -203,7 +203,7 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
         }
         let shard = self.inspector.shard
         func change(_ command: @escaping @Sendable (ManagementMachine) -> ManagementMachine.Outcome<InspectorError?>) {
-            shard.run({ machine, _ in command(machine) }) { result in
+            shard.run({ machine, _ in command(machine).needingLeadership() }) { result in
                 finish(result.flatMap { $0.map { .failure($0) } ?? .success(.null) })
             }
         }

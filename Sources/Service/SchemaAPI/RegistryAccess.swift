@@ -46,10 +46,8 @@ package struct RegistryAccess: Sendable {
     // MARK: - Reading
 
     /// The registry with all changes that were answered before the request.
-    package func current(_ call: Call, isConfirmed: Bool = false) async throws -> Registry {
-        try await self.patiently(call, isChange: false) {
-            self.service.current(isConfirmed: isConfirmed, completion: $0)
-        }
+    package func current(_ call: Call) async throws -> Registry {
+        try await self.patiently(call, isChange: false) { self.service.current(completion: $0) }
     }
 
     /// Tries once to bring `copy` up to date, and tells whether that has worked.
@@ -57,7 +55,7 @@ package struct RegistryAccess: Sendable {
     package func catchUp() async -> Bool {
         guard self.isEnabled else { return true }
         return await withCheckedContinuation { continuation in
-            self.service.catchUp(isConfirmed: false) { continuation.resume(returning: $0) }
+            self.service.catchUp { continuation.resume(returning: $0) }
         }
     }
 
@@ -74,8 +72,7 @@ package struct RegistryAccess: Sendable {
         {
             return (key, copy)
         }
-        var registry = try await self.current(call)
-        if key(in: registry) == nil { registry = try await self.current(call, isConfirmed: true) }
+        let registry = try await self.current(call)
         guard let key = key(in: registry) else { throw RegistryError.missingSchema(name) }
         guard call.mayRead(key, near: hint, in: registry) else {
             throw APIError.denied("\(call.caller.principal) needs DESCRIBE on a topic of the schema with \(name)")

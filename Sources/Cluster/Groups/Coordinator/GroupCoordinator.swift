@@ -117,7 +117,8 @@ package struct GroupCoordinator: CoordinatorMachine {
         for timer in turn.timers { self.timers.add(timer) }
         return CommandResult(
             records: turn.records, response: turn.effects, isAtomic: isAtomic,
-            isImmediate: (isImmediate || turn.effects.isEmpty) && turn.records.isEmpty)
+            isImmediate: (isImmediate || turn.effects.isEmpty) && turn.records.isEmpty
+        ).needingLeadership(if: turn.effects.contains { $0.answer?.answer.needsLeadership == true })
     }
 
     /// The error for a request that needs a group of this type, and finds none or another one.

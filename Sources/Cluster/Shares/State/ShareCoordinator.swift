@@ -77,7 +77,7 @@ package struct ShareCoordinator: CoordinatorMachine {
         let answer =
             self.refusal(of: operation, key, argument)
             ?? self.run(operation, key, argument, context, &records, &notices)
-        return Decision(records: records, response: [.answer(call, answer)] + notices)
+        return Decision(records: records, response: [.answer(call, answer)] + notices).needingLeadership()
     }
 
     private func refusal(of operation: ShareOperation, _ key: SharePartitionKey, _ argument: ShareState) -> ShareAnswer?

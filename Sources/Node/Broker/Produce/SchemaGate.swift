@@ -49,7 +49,7 @@ package final class SchemaGate: Sendable {
         completion: @escaping @Sendable (Result<LeaderBatch, RecordError>) -> Void
     ) {
         if let result = self.decide(batch, of: topic, rules, at: .offLoop) { return completion(result) }
-        self.registry.catchUp(isConfirmed: true) { isCurrent in
+        self.registry.catchUp { isCurrent in
             self.threads.compute {
                 let result = self.decide(batch, of: topic, rules, at: isCurrent ? .confirmed : .offLoop)
                 let reason = "The schema registry has no leader that can tell the schema of a record"

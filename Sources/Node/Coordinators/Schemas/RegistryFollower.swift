@@ -35,7 +35,7 @@ final class RegistryFollower: @unchecked Sendable {
     /// A leader that has not answered in time is not asked again for a moment, or each batch of a request would wait for it.
     private var silence: (leader: NodeID, until: Instant)?
     /// Those that need the answer to a question that is not sent yet; nil while no question is in flight.
-    private var asking: [(isConfirmed: Bool, completion: Completion)]?
+    private var asking: [Completion]?
     private var waiting: [(position: RegistryPosition, deadline: Instant, completions: [Completion])] = []
 
     private static let fetchWait = Interval.seconds(5)
@@ -141,7 +141,7 @@ final class RegistryFollower: @unchecked Sendable {
             self.published.withLock { $0 = self.loaded.machine.registry }
             self.completeWaiting()
             // Otherwise the ids would leap when this broker becomes the leader.
-            if !self.hasMetLeader, self.asking == nil { self.ask(for: [(true, { _ in })]) }
+            if !self.hasMetLeader, self.asking == nil { self.ask(for: [], writes: true) }
         }
         return self.loaded.endOffset > before || self.loaded.endOffset >= answer.highWatermark
     }
@@ -149,35 +149,35 @@ final class RegistryFollower: @unchecked Sendable {
     // MARK: - Catching up
 
     /// Asks the leader how far the registry has come, and completes when the copy is there. Calls share their questions.
-    func catchUp(isConfirmed: Bool, completion: @escaping RegistryService.Completion<Registry>) {
+    func catchUp(completion: @escaping RegistryService.Completion<Registry>) {
         let isAccepted = self.loop.execute {
-            if self.asking?.append((isConfirmed, completion)) == nil { self.ask(for: [(isConfirmed, completion)]) }
+            if self.asking?.append(completion) == nil { self.ask(for: [completion]) }
         }
         if !isAccepted { completion(.failure(.noLeader)) }
     }
 
-    private func ask(for callers: [(isConfirmed: Bool, completion: Completion)]) {
+    /// - Parameter writes: whether the leader must commit a record first.
+    private func ask(for callers: [Completion], writes: Bool = false) {
         let leader = self.services.metadata.current.image.registryLeader
         let began = self.loop.now
         if let silence = self.silence, silence.leader == leader, began < silence.until {
-            for caller in callers { caller.completion(.failure(.noLeader)) }
+            for caller in callers { caller(.failure(.noLeader)) }
             return
         }
         self.asking = []
-        let confirms = callers.contains(where: \.isConfirmed)
-        let question = ByteSlice([0, confirms ? 1 : 0])
+        let question = ByteSlice([0, writes ? 1 : 0])
         self.calls.call(.registryPosition, question, to: leader, timeout: Self.timeout) { result in
             self.loop.execute {
                 if case .success(let position) = Result(catching: { try RegistryPosition(payload: result.get()) }) {
-                    if confirms { self.isConfirmed.store(true, ordering: .relaxed) }
-                    self.waiting.append((position, self.loop.now + Self.timeout, callers.map(\.completion)))
+                    if writes { self.isConfirmed.store(true, ordering: .relaxed) }
+                    self.waiting.append((position, self.loop.now + Self.timeout, callers))
                     self.completeWaiting()
                     if !self.waiting.isEmpty {
                         _ = self.loop.schedule(after: Self.timeout) { [weak self] in self?.completeWaiting() }
                     }
                 } else {
                     if self.loop.now - began >= Self.timeout { self.silence = (leader, self.loop.now + .seconds(1)) }
-                    for caller in callers { caller.completion(.failure(.noLeader)) }
+                    for caller in callers { caller(.failure(.noLeader)) }
                 }
                 if let next = self.asking.take(), !next.isEmpty { self.ask(for: next) }
             }

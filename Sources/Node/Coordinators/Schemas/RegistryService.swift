@@ -46,7 +46,7 @@ package final class RegistryService: NodeComponent {
             machine.metadataChanged(publication.image)
         }
         calls.serve(.registryPosition) { [weak self] question, reply in
-            self?.committed(isConfirmed: question.array.last == 1) { result in
+            self?.committed(writes: question.array.last == 1) { result in
                 reply(result.map { RegistryPosition($0).payload }.mapError { _ in .refused(.notCoordinator) })
             }
         }
@@ -67,27 +67,25 @@ package final class RegistryService: NodeComponent {
     package var leader: NodeID { self.services.metadata.current.image.registryLeader }
 
     /// The registry with all changes that were answered before this call.
-    ///
-    /// - Parameter isConfirmed: also rules out a leader that does not know yet that it was replaced, at the cost of a write.
-    ///   Use it before you say that an id does not exist.
-    package func current(isConfirmed: Bool = false, completion: @escaping Completion<Registry>) {
-        // Callers of the follower share one confirmation.
-        guard self.leader == self.services.configuration.nodeID, !isConfirmed else {
-            return self.follower.catchUp(isConfirmed: isConfirmed, completion: completion)
+    package func current(completion: @escaping Completion<Registry>) {
+        guard self.leader == self.services.configuration.nodeID else {
+            return self.follower.catchUp(completion: completion)
         }
-        self.committed(isConfirmed: isConfirmed, completion)
+        self.committed(completion)
     }
 
     /// Brings `copy` up to the state of the leader, and tells whether that has worked.
-    package func catchUp(isConfirmed: Bool, completion: @escaping @Sendable (Bool) -> Void) {
-        self.follower.catchUp(isConfirmed: isConfirmed) {
+    package func catchUp(completion: @escaping @Sendable (Bool) -> Void) {
+        self.follower.catchUp {
             if case .success = $0 { completion(true) } else { completion(false) }
         }
     }
 
-    private func committed(isConfirmed: Bool, repeatsMark: Bool = false, _ completion: @escaping Completion<Registry>) {
+    private func committed(
+        writes: Bool = false, repeatsMark: Bool = false, _ completion: @escaping Completion<Registry>
+    ) {
         self.run(
-            repeatsMark: repeatsMark, { $0.run($1) { (isConfirmed ? $0.confirmation : [], $0) } },
+            repeatsMark: repeatsMark, { $0.run($1) { (writes ? $0.confirmation : [], $0) } },
             completion: completion)
     }
 
@@ -118,7 +116,7 @@ package final class RegistryService: NodeComponent {
         }
     }
 
-    /// - Parameter repeatsMark: also sends the mark of earlier changes, if the metadata lacks it.
+    /// - Parameter repeatsMark: also sends the mark of earlier changes, if the metadata lacks it. No client waits for such a call.
     private func run<Value: Sendable>(
         repeatsMark: Bool = false,
         _ command:
@@ -135,7 +133,7 @@ package final class RegistryService: NodeComponent {
             let result = command(&machine, context)
             let mark = machine.mark(after: result.records, context) ?? (repeatsMark ? machine.unstoredMark : nil)
             decision.outcome.withLock { $0 = (result.response, !result.records.isEmpty, mark) }
-            return result.replacing(response: [RegistryCoordinator.Effect(call)])
+            return result.replacing(response: [RegistryCoordinator.Effect(call)]).needingLeadership(if: !repeatsMark)
         } reply: { reply in
             switch (reply, decision.outcome.withLock { $0 }) {
             case (.answer, let outcome?):
@@ -158,7 +156,7 @@ package final class RegistryService: NodeComponent {
     private func repeatMark() {
         guard !self.isStopped.load(ordering: .relaxed) else { return }
         if self.leader == self.services.configuration.nodeID {
-            self.committed(isConfirmed: false, repeatsMark: true) { _ in }
+            self.committed(repeatsMark: true) { _ in }
         }
         let loop = self.services.loops.largeRequests.loop
         loop.execute { _ = loop.schedule(after: Self.markInterval) { [weak self] in self?.repeatMark() } }
@@ -232,7 +230,7 @@ extension MetadataImage {
 }
 
 extension NodeCallKind {
-    /// The question is version 0 and a byte that is 1 if the leader must confirm its leadership. The answer is a
+    /// The question is version 0 and a byte that is 1 if the leader must commit a record first. The answer is a
     /// `RegistryPosition`.
     static let registryPosition = NodeCallKind(81, "registry-position")
 }

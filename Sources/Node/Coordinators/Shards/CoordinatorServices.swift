@@ -12,10 +12,11 @@ package final class CoordinatorServices: Sendable {
     let storageWork: StorageWork
     let log: Logger
     let clock: NodeClock
+    let epochQuestions: PeerQueues<EpochQuestions>
 
     package init(
         configuration: BrokerConfiguration, metadata: PublishedMetadata, loops: ServingLoops, storageWork: StorageWork,
-        log: Logger, clock: NodeClock
+        log: Logger, clock: NodeClock, access: PeerAccess
     ) {
         self.configuration = configuration
         self.metadata = metadata
@@ -23,5 +24,7 @@ package final class CoordinatorServices: Sendable {
         self.storageWork = storageWork
         self.log = log
         self.clock = clock
+        self.epochQuestions = PeerQueues(
+            configuration, metadata: metadata, loops: loops, access: access, name: "leadership")
     }
 }

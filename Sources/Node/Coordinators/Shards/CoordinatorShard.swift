@@ -4,6 +4,7 @@ import Configuration
 import CoordinatorRuntime
 import EventLoop
 package import Replicas
+import Replication
 import Serving
 package import StateMachine
 import Telemetry
@@ -40,6 +41,14 @@ package final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Se
     private var nextCall: UInt64 = 0
     /// Commands that wait for earlier ones with the same key. A key has a line while its commands are executed.
     private var lines: [String: [LineEntry]] = [:]
+    /// The answers that wait until the followers confirm the leadership.
+    private var unconfirmed: [CallID: UnconfirmedAnswer] = [:]
+
+    private struct UnconfirmedAnswer {
+        var answer: Machine.Effect.Answer
+        var timeout: TimerID
+        var poll: LeadershipPoll?
+    }
 
     private struct LineEntry {
         var command: Command
@@ -192,6 +201,7 @@ package final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Se
         self.runtime = nil
         self.calls = [:]
         self.lines = [:]
+        self.unconfirmed = [:]
         self.journal.progress = { _ in }
     }
 
@@ -209,10 +219,12 @@ package final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Se
         let id = CallID(rawValue: self.nextCall)
         self.nextCall += 1
         self.calls[id] = reply
-        runtime.run {
-            command(&$0, id, $1)
-        } conclude: { [weak self] effects, conclusion in
-            self?.conclude(effects, conclusion)
+        runtime.run { machine, context in
+            let result = command(&machine, id, context)
+            let needsPoll = result.needsLeadership && result.records.isEmpty
+            return result.replacing(response: (effects: result.response, needsPoll: needsPoll))
+        } conclude: { [weak self] response, conclusion in
+            self?.conclude(response.effects, conclusion, needsPoll: response.needsPoll)
             // If the append failed, the state machine may not know about the pending request.
             if case .refused(let error) = conclusion { self?.reply(to: id, .refused(error)) }
         }
@@ -277,9 +289,10 @@ package final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Se
         }
     }
 
-    private func conclude(_ effects: [Machine.Effect], _ conclusion: CommandConclusion) {
+    private func conclude(_ effects: [Machine.Effect], _ conclusion: CommandConclusion, needsPoll: Bool = false) {
         for effect in effects {
             switch (effect.answer, conclusion) {
+            case (let answer?, .committed) where needsPoll: self.replyIfLeading(to: answer.call, answer.answer)
             case (let answer?, .committed): self.reply(to: answer.call, .answer(answer.answer))
             case (let answer?, .refused(let error)): self.reply(to: answer.call, .refused(error))
             case (nil, .committed): self.perform(effect, self)
@@ -291,5 +304,52 @@ package final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Se
     /// Replies to a pending request, unless it already timed out.
     private func reply(to call: CallID, _ reply: CoordinatorReply<Machine.Effect.Answer>) {
         self.calls.removeValue(forKey: call)?(reply)
+    }
+}
+
+// MARK: - Confirming the leadership
+
+extension CoordinatorShard {
+    /// Followers disagree for a moment while a metadata change spreads, or while they restart.
+    private static var pollPause: Interval { .milliseconds(50) }
+
+    /// Sends the answer if the followers confirm this leader in the time of a commit, and otherwise NOT_COORDINATOR.
+    private func replyIfLeading(to call: CallID, _ answer: Machine.Effect.Answer) {
+        guard self.calls[call] != nil, self.unconfirmed[call] == nil else { return }
+        let timeout = self.home.loop.schedule(after: self.commitTimeout) { [weak self] in
+            self?.endPolls(for: call, isConfirmed: false)
+        }
+        self.unconfirmed[call] = UnconfirmedAnswer(answer: answer, timeout: timeout)
+        self.beginPoll(for: call)
+    }
+
+    private func beginPoll(for call: CallID) {
+        guard self.unconfirmed[call] != nil, let poll = self.partition.leadershipPoll(since: self.leaderEpoch) else {
+            return self.endPolls(for: call, isConfirmed: false)
+        }
+        if poll.isConfirmed == true { return self.endPolls(for: call, isConfirmed: true) }
+        self.unconfirmed[call]?.poll = poll
+        let image = self.services.metadata.current.image
+        for follower in poll.awaited {
+            let question = EpochQuestions.Item(partition: self.partition.topicPartition, epoch: poll.epoch) {
+                [weak self] agrees in
+                guard let self else { return }
+                self.home.loop.execute { self.polled(follower, agrees: agrees, for: call) }
+            }
+            if !self.services.epochQuestions.add(question, to: follower, image) { question.completion(false) }
+        }
+    }
+
+    private func polled(_ follower: NodeID, agrees: Bool, for call: CallID) {
+        self.unconfirmed[call]?.poll?.answered(by: follower, agrees: agrees)
+        guard let isConfirmed = self.unconfirmed[call]?.poll?.isConfirmed else { return }
+        if isConfirmed { return self.endPolls(for: call, isConfirmed: true) }
+        _ = self.home.loop.schedule(after: Self.pollPause) { [weak self] in self?.beginPoll(for: call) }
+    }
+
+    private func endPolls(for call: CallID, isConfirmed: Bool) {
+        guard let ended = self.unconfirmed.removeValue(forKey: call) else { return }
+        self.home.loop.cancel(ended.timeout)
+        self.reply(to: call, isConfirmed ? .answer(ended.answer) : .refused(.notCoordinator))
     }
 }

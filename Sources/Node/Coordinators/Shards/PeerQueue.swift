@@ -140,14 +140,26 @@ final class PeerQueues<Batch: PeerBatch>: Sendable {
     }
 
     private let peers = Mutex<[NodeID: Peer]>([:])
-    private let services: CoordinatorServices
+    private let configuration: BrokerConfiguration
+    private let metadata: PublishedMetadata
+    private let loops: ServingLoops
     private let access: PeerAccess
     private let name: String
 
-    init(services: CoordinatorServices, access: PeerAccess, name: String) {
-        self.services = services
+    init(
+        _ configuration: BrokerConfiguration, metadata: PublishedMetadata, loops: ServingLoops, access: PeerAccess,
+        name: String
+    ) {
+        self.configuration = configuration
+        self.metadata = metadata
+        self.loops = loops
         self.access = access
         self.name = name
+    }
+
+    convenience init(services: CoordinatorServices, access: PeerAccess, name: String) {
+        self.init(
+            services.configuration, metadata: services.metadata, loops: services.loops, access: access, name: name)
     }
 
     /// Adds an item to the queue of a broker. Returns false, without completing the item, if the broker has no address.
@@ -177,11 +189,11 @@ final class PeerQueues<Batch: PeerBatch>: Sendable {
         var configuration = OutgoingConfiguration(host: endpoint.host, port: endpoint.port)
         configuration.tls = self.access.tls
         configuration.login = self.access.login
-        let loops = self.services.loops.loops
+        let loops = self.loops.loops
         return PeerQueue(
             to: broker, configuration, network: self.access.network,
             loop: loops[broker.place(among: loops.count)].loop,
-            clientID: "broker-\(self.services.configuration.nodeID)-\(self.name)",
-            timeout: self.services.configuration.network.requestTimeout, metadata: self.services.metadata)
+            clientID: "broker-\(self.configuration.nodeID)-\(self.name)",
+            timeout: self.configuration.network.requestTimeout, metadata: self.metadata)
     }
 }

@@ -27,6 +27,11 @@ extension Partition {
     /// Whether this replica is the leader, or is held back as the leader.
     var isLeader: Bool { self.withState { $0.replica.isLeader || $0.agreement.hold != nil } }
 
+    /// Begins a poll of the followers; nil unless this replica has been leader without interruption from `epoch` on.
+    package func leadershipPoll(since epoch: LeaderEpoch) -> LeadershipPoll? {
+        self.withState { LeadershipPoll(of: $0.replica, leadingSince: epoch) }
+    }
+
     func brokerChanged(_ status: BrokerStatus, now: Instant) {
         self.change { state, effects in
             state.agreement.brokerChanged(status)

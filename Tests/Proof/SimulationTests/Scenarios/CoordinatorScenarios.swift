@@ -23,7 +23,7 @@ struct CoordinatorScenarios {
         try Scenario.run(.brokers(3)) { s in
             let group = try s.group(on: [1, 2, 3])
             try group.commit(10)
-            try s.inflict(.cut(1, 2), .cut(1, 3))
+            try s.inflict(.cut(1, 2))
             try group.beginCommit(20)
             try group.askForOffset(at: 1)
             try s.inflict(.kill(1))
@@ -55,6 +55,57 @@ struct CoordinatorScenarios {
             try s.elect(2, for: group.log)
             try group.commit(20)
             #expect(try s.result(of: group.askForOffset(at: 1)) == .notCoordinator)
+            #expect(try !group.isListed(by: 1))
+        }
+    }
+
+    /// Broker 1 stands still until broker 2 leads `log` and `meanwhile` has run. It wakes up without the controller.
+    private func replaceUnnoticed(_ log: TopicPartition, _ s: Scenario, meanwhile: () throws -> Void) throws {
+        try s.inflict(.cut(1, ClusterShape.controller), .pause(1))
+        try s.wait(until: "broker 2 leads") { s.replica(of: log, on: 2)?.role == .leader }
+        try meanwhile()
+        try s.undo(.pause(1))
+    }
+
+    @Test("A coordinator that wakes up replaced does not tell its old offsets")
+    func wokenGroupCoordinator() throws {
+        try Scenario.run(.brokers(3)) { s in
+            let group = try s.group(on: [1, 2, 3])
+            try group.commit(10)
+            try self.replaceUnnoticed(group.log, s) { try group.commit(20) }
+            #expect(try s.result(of: group.askForOffset(at: 1)) == .notCoordinator)
+        }
+    }
+
+    @Test("A coordinator that wakes up replaced neither acknowledges a commit nor fences its producer")
+    func wokenTransactionCoordinator() throws {
+        for isModern in [false, true] {
+            try Scenario.run(.brokers(3)) { s in
+                let events = try s.topic("events", on: [3])
+                let producer = try s.transactionalProducer(on: [1, 2, 3], isModern: isModern)
+                try producer.write(to: events)
+                try producer.commit()
+                try s.pass(.seconds(1))
+                try self.replaceUnnoticed(producer.log, s) {
+                    try producer.write(to: events)
+                    try producer.commit()
+                    try producer.write(to: events)
+                }
+                #expect(try producer.commit(at: 1) == .notCoordinator)
+                try producer.commit()
+            }
+        }
+    }
+
+    @Test("A coordinator tells offsets without a write while one follower is unreachable")
+    func confirmedByOneFollower() throws {
+        try Scenario.run(.brokers(3)) { s in
+            let group = try s.group(on: [1, 2, 3])
+            try group.commit(10)
+            let end = s.replica(of: group.log, on: 1)?.logEndOffset
+            try s.inflict(.cut(1, 2))
+            #expect(try s.result(of: group.askForOffset(at: 1)) == .noError)
+            #expect(s.replica(of: group.log, on: 1)?.logEndOffset == end)
         }
     }
 

@@ -52,6 +52,12 @@ package final class ScenarioGroup {
         return pending
     }
 
+    /// Whether ListGroups of a broker has the group.
+    package func isListed(by broker: NodeID) throws(Violation) -> Bool {
+        try self.scenario.result(
+            of: self.scenario.send(ListGroupsRequest(), to: broker) { $0?.groups.isEmpty == false })
+    }
+
     private func send(_ offset: Offset, to broker: NodeID) -> PendingRequest<ErrorCode> {
         var partition = OffsetCommitRequest.OffsetCommitRequestPartition()
         partition.committedOffset = offset

@@ -59,16 +59,28 @@ package final class ScenarioProducer {
 
     /// Asks to end the open transaction until the coordinator responds with `expected`.
     package func end(isCommit: Bool, expecting expected: ErrorCode) throws(Violation) {
-        var request = EndTxnRequest()
-        (request.transactionalId, request.committed) = (Self.id, isCommit)
-        (request.producerId, request.producerEpoch) = self.producer
-        try self.ask(request, newest: self.isModern ? 5 : 4) { response in
+        try self.ask(self.ending(isCommit: isCommit), newest: self.isModern ? 5 : 4) { response in
             if self.isModern, response.errorCode == .noError {
                 (self.producer, self.sequences) = ((response.producerId, response.producerEpoch), [:])
             }
             if response.errorCode == expected { return ErrorCode.noError }
             return response.errorCode == .noError ? ErrorCode.invalidTxnState : response.errorCode
         }
+    }
+
+    /// Asks a broker once to commit the open transaction, and returns its response.
+    package func commit(at broker: NodeID) throws(Violation) -> ErrorCode {
+        let pending = self.scenario.send(self.ending(isCommit: true), newest: self.isModern ? 5 : 4, to: broker) {
+            $0?.errorCode ?? .networkException
+        }
+        return try self.scenario.result(of: pending)
+    }
+
+    private func ending(isCommit: Bool) -> EndTxnRequest {
+        var request = EndTxnRequest()
+        (request.transactionalId, request.committed) = (Self.id, isCommit)
+        (request.producerId, request.producerEpoch) = self.producer
+        return request
     }
 
     private func add(_ partition: TopicPartition) throws(Violation) {

@@ -118,7 +118,7 @@ package final class SchemaWorkload: Workload, @unchecked Sendable {
 
     private func read(_ service: RegistryService) {
         self.saw(service.copy)
-        service.current(isConfirmed: true) { [before = self.kept] result in
+        service.current { [before = self.kept] result in
             guard case .success(let registry) = result else { return }
             self.saw(registry)
             guard let id = self.missingID(in: registry, among: before) else { return }
