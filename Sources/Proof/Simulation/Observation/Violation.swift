@@ -76,6 +76,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case keptCommits = "kept-commits"
     /// `read_committed` consumers and groups see all records of a committed transaction and none of other transactions.
     case atomicTransactions = "atomic-transactions"
+    /// A transactional producer that has kept its epoch and did nothing wrong gets no fatal error from a coordinator.
+    case noFalseFatalError = "no-false-fatal-error"
     /// Within a leader epoch, a record of a share group is held by one member at a time.
     case oneHolder = "one-holder"
     /// The leader does not deliver a record to a share group after its acknowledgement was answered.

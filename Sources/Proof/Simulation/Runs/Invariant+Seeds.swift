@@ -20,7 +20,7 @@ extension Invariant {
         case .oneOwner: has("groups")
         case .oneRunner: has("streams-groups")
         case .keptCommits: has("groups", "streams-groups")
-        case .atomicTransactions: has("transactions")
+        case .atomicTransactions, .noFalseFatalError: has("transactions")
         case .oneHolder, .keptAcknowledgements, .onlyPoison: has("shares", "dead-letters")
         case .keptJobs, .trueLetters, .keptPause, .oneRedrive: has("dead-letters")
         case .oneSchema, .keptSchemas: has("schemas")

@@ -1,5 +1,6 @@
 package import ApusCore
 import ClusterMetadata
+import Coordinators
 
 /// Shared by the transactional clients of a simulation.
 final class TransactionTable {
@@ -22,6 +23,14 @@ final class TransactionTable {
         let producers = self.producers[id] ?? []
         return lost.concern(id, in: InternalTopic.transactions)
             || self.topic.partitions.contains { lost.concern(producers: producers, in: $0) }
+    }
+
+    /// Whether the coordinator of a transactional id has had an unclean election. The former one may then go on alone.
+    func hadUncleanElection(of id: String) -> Bool {
+        let image = self.context.watch.memory.metadata
+        guard let log = image.topic(named: InternalTopic.transactions), !log.partitions.isEmpty else { return false }
+        let index = CoordinatorKey.partition(of: id, count: log.partitions.count)
+        return image.lossReports.lastElection(of: TopicIDPartition(topicID: log.id, partition: index)) != .unknown
     }
 
     /// Updates the ledger with what a consumer has read, and reports a violation if it is wrong.
@@ -128,7 +137,12 @@ package final class TransactionWorkload: Workload {
     }
 
     package var blindSpots: Set<Invariant> {
-        self.isJudged && self.intactGroups.count == self.clients.count ? [] : [.atomicTransactions]
+        var spots: Set<Invariant> = []
+        if !self.isJudged || self.intactGroups.count < self.clients.count { spots.insert(.atomicTransactions) }
+        if self.clients.contains(where: { self.table.hadUncleanElection(of: $0.id) }) {
+            spots.insert(.noFalseFatalError)
+        }
+        return spots
     }
 
     package var unfinished: String {

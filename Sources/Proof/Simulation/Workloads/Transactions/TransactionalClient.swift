@@ -45,6 +45,8 @@ final class TransactionalClient: @unchecked Sendable {
     private var sequences: [TopicPartition: Int32] = [:]
     private var nextOffset: Int64 = 0
     private let scratch = CompressionScratch()
+    /// Whether a request in this epoch got no response. It may still arrive, and end or begin a transaction.
+    private var hasStrayRequest = false
     private var isWinding = false
     private(set) var isQuiet = true
 
@@ -139,7 +141,9 @@ final class TransactionalClient: @unchecked Sendable {
         let life = self.life
         channel.send(message, newest: newest, timeout: Self.requestTimeout) { result in
             guard life == self.life else { return }
-            if case .success(let response) = result { answered(response) } else { answered(nil) }
+            if case .success(let response) = result { return answered(response) }
+            self.hasStrayRequest = true
+            answered(nil)
         }
     }
 
@@ -173,9 +177,34 @@ final class TransactionalClient: @unchecked Sendable {
         }
     }
 
+    /// Initializes again after an error of the transaction coordinator, or without its response. A fatal error must have a
+    /// cause. Epochs only increase, so the producer was not fenced if the coordinator still has its epoch afterwards.
+    private func recover(from error: ErrorCode?) {
+        let fences: [ErrorCode] = [.producerFenced, .invalidProducerEpoch, .invalidProducerIDMapping]
+        guard let error, fences.contains(error) || error == .invalidTxnState && !self.hasStrayRequest else {
+            return self.initialize()
+        }
+        var request = DescribeTransactionsRequest()
+        request.transactionalIds = [self.id]
+        self.ask(
+            request, newest: 0, of: .transaction,
+            isFinal: { !$0.transactionStates.contains { Self.isTransient($0.errorCode) } }
+        ) { response in
+            if let state = response?.transactionStates.first, (state.producerId, state.producerEpoch) == self.producer,
+                state.errorCode == .noError, !self.table.hadUncleanElection(of: self.id),
+                !self.table.hasLostState(of: self.id)
+            {
+                let detail = "\(self.id) got \(error), but is \(state.transactionState) in epoch \(state.producerEpoch)"
+                self.table.context.watch.report(Violation(.noFalseFatalError, detail))
+            }
+            self.initialize()
+        }
+    }
+
     private func become(_ id: ProducerID, _ epoch: ProducerEpoch) {
         guard id >= 0, (id, epoch) != self.producer else { return }
         self.producer = (id, epoch)
+        self.hasStrayRequest = false
         self.table.producers[self.id, default: []].insert(id)
         self.sequences = [:]
     }
@@ -212,7 +241,8 @@ final class TransactionalClient: @unchecked Sendable {
             response.resultsByTopicV3AndBelow.flatMap(\.resultsByPartition).map(\.partitionErrorCode)
         }
         self.ask(request, newest: 3, of: .transaction, isFinal: { !codes($0).contains(where: Self.isTransient) }) {
-            guard let response = $0, codes(response).allSatisfy({ $0 == .noError }) else { return self.initialize() }
+            guard let response = $0 else { return self.initialize() }
+            if let error = codes(response).first(where: { $0 != .noError }) { return self.recover(from: error) }
             self.write(work, place: 0)
         }
     }
@@ -290,7 +320,7 @@ final class TransactionalClient: @unchecked Sendable {
         request.producerEpoch = self.producer.epoch
         request.groupId = self.group
         self.ask(request, newest: 3, of: .transaction, isFinal: { !Self.isTransient($0.errorCode) }) { response in
-            guard response?.errorCode == .noError else { return self.initialize() }
+            guard response?.errorCode == .noError else { return self.recover(from: response?.errorCode) }
             self.sendOffset(offset, work)
         }
     }
@@ -334,7 +364,7 @@ final class TransactionalClient: @unchecked Sendable {
             isFinal: { !Self.isTransient($0.errorCode) }
         ) { response in
             // An earlier attempt may have committed the transaction although its response was lost.
-            guard let response, response.errorCode == .noError else { return self.initialize() }
+            guard let response, response.errorCode == .noError else { return self.recover(from: response?.errorCode) }
             if work.isCommit { self.table.ledger.decided(work.number, isCommitted: true) }
             self.become(response.producerId, response.producerEpoch)
             self.next()
