@@ -648,7 +648,7 @@ let targets: [Target] =
                     "BrokerReports", "FaultTruth", "Lag", "FileSystem", "SimulatedStorage", "Telemetry", "History",
                     "KafkaRecords", "Raft", "ClusterMetadata", "LogStorage", "Networking", "StorageFormat", "Replicas",
                     "KafkaAdmin", "KafkaClient", "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels",
-                    "Serving", "Liveness", "RecordsAPI", "StateMachine",
+                    "Serving", "Liveness", "RecordsAPI", "StateMachine", "Groups",
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
                     "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "RegistryClient",
@@ -805,7 +805,7 @@ let targets: [Target] =
                 "Groups",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "ClusterMetadata", "TestSupport",
+                    "ClusterMetadata", "TestSupport", "Simulation",
                 ]),
             tests("Transactions", ["ApusCore", "KafkaPrimitives", "StateMachine", "TestSupport"]),
             tests(

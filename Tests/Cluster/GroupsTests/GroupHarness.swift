@@ -20,6 +20,8 @@ final class GroupHarness {
     var logStarts: [TopicPartition: Offset] = [:]
     private var answers: [CallID: GroupAnswer] = [:]
     private var callCount: UInt64 = 0
+    /// Each coordinator has its own, so that member ids are unique.
+    private var seed: UInt64 = 1
     /// If set, appends fail with this error.
     var appendError: ErrorCode?
     /// The topics known to the coordinator.
@@ -154,7 +156,8 @@ final class GroupHarness {
 
     /// Another broker becomes coordinator. It has only the encoded log.
     func takeOver(_ configuration: GroupConfiguration = GroupConfiguration()) throws {
-        self.coordinator = GroupCoordinator(configuration: configuration, seed: 2)
+        self.seed += 1
+        self.coordinator = GroupCoordinator(configuration: configuration, seed: self.seed)
         for (offset, entry) in self.log.enumerated() {
             let record = try entry.marker ?? #require(try GroupRecord.decode(entry.record, producer: entry.producer))
             self.coordinator.apply(record, at: Offset(Int64(offset)), epoch: 1)

@@ -70,6 +70,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case acknowledgedCommitted = "acknowledged-committed"
     /// In each generation of a group, a partition is assigned to one member.
     case oneOwner = "one-owner"
+    /// A group member that follows the protocol gets no fatal error.
+    case keptMembers = "kept-members"
     /// No task of a streams group runs twice: once a member has it, the earlier owner can no longer commit for it.
     case oneRunner = "one-runner"
     /// Committed offsets of groups stay until they are replaced by later ones.

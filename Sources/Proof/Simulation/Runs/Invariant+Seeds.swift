@@ -18,6 +18,7 @@ extension Invariant {
         case .retainedRecords, .deletedRecords: has("retention")
         case .enforcedQuotas: has("quotas")
         case .oneOwner: has("groups")
+        case .keptMembers: has("changing-groups")
         case .oneRunner: has("streams-groups")
         case .keptCommits: has("groups", "streams-groups")
         case .atomicTransactions, .noFalseFatalError: has("transactions")

@@ -334,6 +334,11 @@ package struct SeedPlan: Sendable {
         for (key, value) in properties { self.shape.properties["group.\(self.groupProtocol).\(key)"] = "\(value)" }
     }
 
+    /// Its members commit nothing and rebalance all the time. A promotion would wait for them, and an inspector report them.
+    var hasChangingGroup: Bool {
+        self.groupProtocol == .consumer && !self.isMirrored && !self.failsBack && !self.inspects
+    }
+
     /// Sessions, timeouts and compactions need time, and fast producers would use up the events.
     mutating func takeTime() {
         self.writers = 1

@@ -73,12 +73,7 @@ package final class SimulationRun {
         }
         if let topic = scenario.expiringTopic { self.workloads.append(RetentionWorkload(self.context, topic: topic)) }
         if scenario.hasQuotas { self.workloads.append(QuotaWorkload(self.context)) }
-        if !scenario.groupMembers.isEmpty {
-            self.workloads.append(
-                GroupWorkload(
-                    self.context, memberCounts: scenario.groupMembers, kind: scenario.groupProtocol,
-                    restartPause: .seconds(5)))
-        }
+        if !scenario.groupMembers.isEmpty { self.addGroups() }
         if scenario.transactionalClients > 0 {
             self.workloads.append(
                 TransactionWorkload(
@@ -106,6 +101,14 @@ package final class SimulationRun {
         }
         if scenario.failsBack { self.workloads.append(FailbackWorkload(self.context)) }
         self.connect(sink)
+    }
+
+    private func addGroups() {
+        self.workloads.append(
+            GroupWorkload(
+                self.context, memberCounts: self.scenario.groupMembers, kind: self.scenario.groupProtocol,
+                restartPause: .seconds(5)))
+        if self.scenario.hasChangingGroup { self.workloads.append(ChangingGroupWorkload(self.context)) }
     }
 
     private func connect(_ sink: ((String) -> Void)?) {
