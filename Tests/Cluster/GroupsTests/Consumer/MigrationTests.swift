@@ -12,20 +12,6 @@ import Testing
 struct MigrationTests {
     private typealias Harness = GroupHarness
 
-    private static func assignment(_ partitions: [Int32]) -> ByteSlice {
-        var assignment = ConsumerProtocolAssignment()
-        if !partitions.isEmpty {
-            var entry = ConsumerProtocolAssignment.TopicPartition()
-            entry.topic = "t"
-            entry.partitions = partitions.map { PartitionIndex(rawValue: $0) }
-            assignment.assignedPartitions = [entry]
-        }
-        var writer = ByteWriter()
-        writer.writeInt16(0)
-        assignment.encode(into: &writer, version: 0)
-        return writer.finish()
-    }
-
     /// A stable classic group whose only member has all partitions of `t`.
     private static func classicGroup(
         _ configuration: GroupConfiguration = .init(), assigned: [Int32] = [0, 1, 2, 3]
@@ -36,26 +22,13 @@ struct MigrationTests {
         let join = harness.join(Harness.joinRequest("g", member: member))
         harness.advance(.seconds(4))
         #expect(harness.joined(join)?.generationId == 1)
-        let bytes = Self.assignment(assigned).withUnsafeBytes { Array($0) }
+        let bytes = Harness.assignment(assigned).withUnsafeBytes { Array($0) }
         #expect(harness.synced(harness.sync("g", member, generation: 1, assignments: [member: bytes])) != nil)
         return (harness, member)
     }
 
     private static func rejoin(_ harness: GroupHarness, _ member: String, owned: [Int32]) throws -> JoinGroupResponse {
-        var subscription = ConsumerProtocolSubscription()
-        subscription.topics = ["t"]
-        if !owned.isEmpty {
-            var entry = ConsumerProtocolSubscription.TopicPartition()
-            entry.topic = "t"
-            entry.partitions = owned.map { PartitionIndex(rawValue: $0) }
-            subscription.ownedPartitions = [entry]
-        }
-        var writer = ByteWriter()
-        writer.writeInt16(1)
-        subscription.encode(into: &writer, version: 1)
-        var request = Harness.joinRequest("g", member: member)
-        request.protocols[0].metadata = writer.finish()
-        return try #require(harness.joined(harness.join(request)))
+        try #require(harness.joined(harness.rejoin(member, owned: owned)))
     }
 
     @Test("An empty classic group becomes a consumer group and keeps its offsets, and vice versa")
@@ -128,7 +101,7 @@ struct MigrationTests {
 
     /// The assignment in the version of the member's subscription.
     private static func versionOne(_ partitions: [Int32]) -> ByteSlice {
-        var bytes = Self.assignment(partitions).withUnsafeBytes { Array($0) }
+        var bytes = Harness.assignment(partitions).withUnsafeBytes { Array($0) }
         bytes[1] = 1
         return ByteSlice(bytes)
     }
@@ -191,7 +164,7 @@ struct MigrationTests {
         harness.advance(.seconds(4))
         let member = try #require(harness.joined(call)).memberId
         #expect(member.utf8.count == 1037)
-        _ = harness.sync("g", member, generation: 1, assignments: [member: Self.assignment([0, 1, 2, 3]).array])
+        _ = harness.sync("g", member, generation: 1, assignments: [member: Harness.assignment([0, 1, 2, 3]).array])
         #expect(try harness.beat(Harness.joinRequest(consumer: "a")).errorCode == .noError)
         #expect(try Self.rejoin(harness, member, owned: []).errorCode == .noError)
     }
@@ -212,7 +185,7 @@ struct MigrationTests {
         request.protocols[1].metadata = ByteSlice([UInt8](repeating: 0, count: 3 << 20))
         _ = harness.join(request)
         harness.advance(.seconds(4))
-        let assignments: KeyValuePairs = [request.memberId: Self.assignment([0, 1, 2, 3]).array]
+        let assignments: KeyValuePairs = [request.memberId: Harness.assignment([0, 1, 2, 3]).array]
         #expect(harness.synced(harness.sync("g", request.memberId, generation: 1, assignments: assignments)) != nil)
         #expect(try harness.beat(Harness.joinRequest(consumer: "a")).errorCode == code)
     }

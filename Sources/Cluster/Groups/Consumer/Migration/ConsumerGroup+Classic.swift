@@ -251,35 +251,3 @@ extension ClassicMember.SupportedProtocol {
         return stored
     }
 }
-
-extension ByteSlice {
-    /// The subscription in a member's metadata; nil if the metadata has another format.
-    var subscription: ConsumerProtocolSubscription? {
-        var reader = ByteReader(untrusted: self, elementsMax: 2 * SubscriptionCounts.namesMax)
-        do throws(DecodeError) {
-            let version = try reader.readInt16()
-            guard version >= 0 else { return nil }
-            // Later versions add fields at the end.
-            return try ConsumerProtocolSubscription(
-                from: &reader, version: min(version, ConsumerProtocolSubscription.validVersions.upperBound))
-        } catch {
-            // Clients may send arbitrary metadata.
-            return nil
-        }
-    }
-
-    /// The consumer assignment computed by a classic group leader; nil if it has another format.
-    var consumerAssignment: ConsumerProtocolAssignment? {
-        guard !self.isEmpty else { return ConsumerProtocolAssignment() }
-        var reader = ByteReader(untrusted: self)
-        do throws(DecodeError) {
-            let version = try reader.readInt16()
-            guard version >= 0 else { return nil }
-            return try ConsumerProtocolAssignment(
-                from: &reader, version: min(version, ConsumerProtocolAssignment.validVersions.upperBound))
-        } catch {
-            // Client-side assignors may write arbitrary data.
-            return nil
-        }
-    }
-}

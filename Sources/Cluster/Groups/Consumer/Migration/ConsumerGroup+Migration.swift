@@ -8,8 +8,8 @@ import StateMachine
 // MARK: - From the classic protocol
 
 extension ConsumerGroup {
-    /// Converts a classic group with members. The generation becomes the group epoch, and members keep their
-    /// partitions.
+    /// Converts a classic group with members. Members keep their partitions, and the generation becomes their epoch.
+    /// The group is one epoch ahead of them unless the last assignment is final and complete.
     ///
     /// - Throws: GROUP_ID_NOT_FOUND if the members do not use the consumer protocol type, or if their assignor stores
     ///   user data that would be lost.
@@ -29,17 +29,21 @@ extension ConsumerGroup {
         guard size / 2 <= Self.batchBytesMax(topics.image) else {
             throw Self.cannotUpgrade(classic, "its metadata exceeds max.message.bytes of \(InternalTopic.offsets)")
         }
+        // Epoch 0 means that a member joins.
+        let epoch = max(classic.generation, 1)
         var members: [ConsumerMember] = []
         for member in classic.members.values.sorted(by: { $0.id < $1.id }) {
-            members.append(try ConsumerMember(member, of: classic, topics.image))
+            members.append(try ConsumerMember(member, of: classic, epoch: epoch, topics.image))
         }
+        let isFinal = classic.phase == .stable && !classic.isAssignmentOutdated(in: topics.image)
         var subscriptions = SubscriptionCounts()
         for member in members { subscriptions.add(member) }
         let hash = topics.hash(of: subscriptions.names.keys)
         let records =
-            members.map { self.memberRecord($0.id, $0.metadata) } + [self.epochRecord(classic.generation, hash: hash)]
+            members.map { self.memberRecord($0.id, $0.metadata) }
+            + [self.epochRecord(isFinal ? epoch : GroupEpoch.next(after: epoch), hash: hash)]
             + members.map { self.memberTargetRecord($0.id, $0.assigned.partitions) }
-            + [self.targetRecord(classic.generation, 0)]
+            + [self.targetRecord(epoch, 0)]
             + members.map { self.assignmentRecord($0.id, $0.assignmentValue) }
         for record in records { self.apply(record) }
         turn.records += records
@@ -57,7 +61,7 @@ extension ConsumerGroup {
 
 extension ConsumerMember {
     fileprivate init(
-        _ member: ClassicMember, of group: ClassicGroup, _ image: MetadataImage
+        _ member: ClassicMember, of group: ClassicGroup, epoch: Int32, _ image: MetadataImage
     ) throws(GroupRefusal) {
         self.init(id: member.id)
         let own = member.protocols.first { $0.name == group.protocolName } ?? member.protocols.first
@@ -79,13 +83,13 @@ extension ConsumerMember {
         self.metadata.clientHost = member.clientHost
         self.metadata.subscribedTopicNames = Set(subscription.topics).sorted()
         self.metadata.classicMemberMetadata = classic
-        self.epoch = group.generation
-        self.previousEpoch = group.generation
+        self.epoch = epoch
+        self.previousEpoch = epoch
         for entry in assignment.assignedPartitions {
             guard let topic = image.topic(named: entry.topic) else { continue }
             // The group leader may have sent any numbers.
             for partition in entry.partitions where topic.partitions.indices.contains(Int(partition.rawValue)) {
-                self.assigned[topic.id][partition] = group.generation
+                self.assigned[topic.id][partition] = epoch
             }
         }
     }
