@@ -33,10 +33,9 @@ extension ClassicGroup {
         }
     }
 
-    /// Tells members that wait for their assignment to rejoin.
+    /// Tells members that wait for their assignment to rejoin. They may still own their last one.
     private mutating func callOffSync(_ turn: inout Turn) {
         for member in self.orderedMembers {
-            self.members[member.id]?.assignment = .empty
             guard let call = self.members[member.id]?.takeSyncCall() else { continue }
             turn.answer(call, .sync(SyncGroupResponse(error: .rebalanceInProgress)))
             self.refreshSession(of: member.id, &turn)

@@ -55,6 +55,9 @@ extension ConsumerGroup {
         for member in self.sortedMembers {
             let session = GroupTimer(group: self.id, purpose: .consumerSession(member: member.id))
             environment.deadlines.set(session, after: member.classicSessionTimeout ?? timeout, &turn)
+            // These may be left from the time before the group was a classic one.
+            environment.deadlines.cancel(GroupTimer(group: self.id, purpose: .classicJoin(member: member.id)))
+            environment.deadlines.cancel(GroupTimer(group: self.id, purpose: .classicSync(member: member.id)))
             guard member.state == .unrevoked, member.classic == nil else { continue }
             environment.deadlines.set(
                 GroupTimer(group: self.id, purpose: .revocation(member: member.id)), after: member.rebalanceTimeout,

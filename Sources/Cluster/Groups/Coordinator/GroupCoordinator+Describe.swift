@@ -15,7 +15,7 @@ extension GroupCoordinator {
         case .classic(let group):
             description.groupState = group.phase.name
             description.protocolType = group.protocolType ?? ""
-            // During a rebalance no protocol is selected, and the assignments are those of the last generation.
+            // During a rebalance no protocol is selected, and members may have given up their last assignments.
             let isStable = group.phase == .stable
             description.protocolData = isStable ? group.protocolName ?? "" : ""
             description.members = group.orderedMembers.map { member in
@@ -25,7 +25,7 @@ extension GroupCoordinator {
                 entry.clientId = member.clientID
                 entry.clientHost = member.clientHost
                 entry.memberMetadata = isStable ? member.metadata(for: group.protocolName) : .empty
-                entry.memberAssignment = member.assignment
+                entry.memberAssignment = isStable ? member.assignment : .empty
                 return entry
             }
         }

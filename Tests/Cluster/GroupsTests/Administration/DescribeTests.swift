@@ -38,7 +38,7 @@ struct DescribeTests {
         #expect(try list([], ["unknown"]) == .listGroups([]))
     }
 
-    @Test("A stable group is described with metadata and assignments, a rebalancing one without metadata")
+    @Test("A stable group is described with metadata and assignments, a rebalancing one without them")
     func members() throws {
         let harness = Harness()
         let members = try harness.stableGroup("g", memberCount: 1)
@@ -60,7 +60,7 @@ struct DescribeTests {
         #expect(rebalancing.groupState == "PreparingRebalance")
         #expect(rebalancing.protocolData == "")
         #expect(rebalancing.members.map(\.memberMetadata) == [.empty, .empty])
-        #expect(rebalancing.members.map(\.memberAssignment) == [member.memberAssignment, .empty])
+        #expect(rebalancing.members.map(\.memberAssignment) == [.empty, .empty])
     }
 
     @Test("An unknown group has the state Dead, and from version 6 on an error")

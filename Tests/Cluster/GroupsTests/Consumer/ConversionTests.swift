@@ -40,4 +40,61 @@ struct ConversionTests {
         let answer = try harness.beat(Harness.joinRequest(consumer: "c", instance: "x"))
         #expect(answer == .accepted("c", epoch: 2, assigned: [0, 1]))
     }
+
+    @Test("A partition that a cooperative member has yet to give up moves only afterwards")
+    func partitionInTransit() throws {
+        let harness = Harness()
+        let (x, y) = try harness.staticPair()
+        _ = harness.rejoin(x, instance: "x", owned: [0, 1])
+        _ = harness.rejoin(y, instance: "y", owned: [2, 3])
+        harness.assign([x: [], y: [2, 3]], as: x, generation: 2)
+        #expect(try harness.beat(Harness.joinRequest(consumer: "c")) == .accepted("c", epoch: 4, assigned: []))
+        _ = harness.rejoin(x, instance: "x", owned: [])
+        #expect(try harness.beat("c", epoch: 4) == .accepted("c", epoch: 4, assigned: [0]))
+    }
+
+    @Test("A member keeps its partitions through a rebalance that is called off")
+    func calledOffRebalance() throws {
+        let harness = Harness()
+        let (x, _) = try harness.staticPair(x: [], y: [0, 1, 2, 3])
+        _ = harness.rejoin(x, instance: "x", owned: [])
+        harness.advance(.seconds(5))
+        #expect(try harness.state(of: "g") == "CompletingRebalance")
+        _ = harness.rejoin("", instance: "z", owned: [])
+        #expect(try harness.beat(Harness.joinRequest(consumer: "c")) == .accepted("c", epoch: 4, assigned: []))
+    }
+
+    @Test("A partition that the classic leader has assigned twice keeps one owner, and the members join again")
+    func assignedTwice() throws {
+        let harness = Harness()
+        let (_, y) = try harness.staticPair(x: [0, 1, 2], y: [2, 3])
+        _ = try harness.beat(Harness.joinRequest(consumer: "c", topics: []))
+        let owned = try harness.describeConsumers().members.map { $0.assignment.topicPartitions.flatMap(\.partitions) }
+        #expect(owned == [[], [0, 1, 2], [3]])
+        #expect(try harness.heartbeat("g", y, generation: 1) == .rebalanceInProgress)
+    }
+
+    @Test("A member keeps its partitions while its group is converted back and forth")
+    func backAndForth() throws {
+        let harness = Harness()
+        _ = try harness.staticPair(x: [0, 1, 2, 3], y: [])
+        _ = try harness.beat(Harness.joinRequest(consumer: "b"))
+        _ = try harness.beat("b", epoch: -1)
+        #expect(try harness.beat(Harness.joinRequest(consumer: "c")).assignment?.topicPartitions == [])
+    }
+
+    @Test("A deadline from before two conversions removes no member")
+    func earlierDeadline() throws {
+        let harness = Harness()
+        try harness.createTopics(["t": 4])
+        _ = try harness.beat(Harness.joinRequest(consumer: "a"))
+        let x = try #require(harness.joined(harness.rejoin("", instance: "x", owned: []))).memberId
+        _ = try harness.beat("a", epoch: -1)
+        harness.advance(.milliseconds(1))
+        let generation = try #require(harness.joined(harness.rejoin(x, instance: "x", owned: []))).generationId
+        harness.assign([x: [0, 1, 2, 3]], as: x, generation: generation)
+        _ = try harness.beat(Harness.joinRequest(consumer: "b"))
+        harness.advance(.seconds(6))
+        #expect(try harness.heartbeat("g", x, generation: generation) == .rebalanceInProgress)
+    }
 }

@@ -117,7 +117,7 @@ extension ConsumerGroup {
         var response = SyncGroupResponse()
         response.protocolType = request.protocolType
         response.protocolName = request.protocolName
-        response.assignment = member.serialize(member.assigned.partitions, environment.topics.image)
+        response.assignment = member.serializedAssignment(environment.topics.image)
         return response
     }
 
@@ -218,9 +218,9 @@ extension ConsumerMember {
     }
 
     /// The assignment in the format of the classic consumer protocol.
-    func serialize(_ partitions: PartitionsByTopic, _ image: MetadataImage) -> ByteSlice {
+    func serializedAssignment(_ image: MetadataImage) -> ByteSlice {
         var assignment = ConsumerProtocolAssignment()
-        assignment.assignedPartitions = partitions.sorted.compactMap { topic, partitions in
+        assignment.assignedPartitions = self.assigned.partitions.sorted.compactMap { topic, partitions in
             guard let known = image.topic(id: topic) else { return nil }
             var entry = ConsumerProtocolAssignment.TopicPartition()
             entry.topic = known.name

@@ -35,7 +35,8 @@ extension ConsumerGroup {
         for member in classic.members.values.sorted(by: { $0.id < $1.id }) {
             members.append(try ConsumerMember(member, of: classic, epoch: epoch, topics.image))
         }
-        let isFinal = classic.phase == .stable && !classic.isAssignmentOutdated(in: topics.image)
+        let hasDuplicates = Self.settleOwners(&members)
+        let isFinal = classic.phase == .stable && !hasDuplicates && !classic.isAssignmentOutdated(in: topics.image)
         var subscriptions = SubscriptionCounts()
         for member in members { subscriptions.add(member) }
         let hash = topics.hash(of: subscriptions.names.keys)
@@ -47,6 +48,27 @@ extension ConsumerGroup {
             + members.map { self.assignmentRecord($0.id, $0.assignmentValue) }
         for record in records { self.apply(record) }
         turn.records += records
+    }
+
+    /// Leaves each partition with one member: the first that has it assigned, or else the first that reports it.
+    ///
+    /// - Returns: whether the classic leader has assigned a partition twice.
+    private static func settleOwners(_ members: inout [ConsumerMember]) -> Bool {
+        var taken: Set<TopicIDPartition> = []
+        var hasDuplicates = false
+        for index in members.indices {
+            for partition in members[index].assigned.all where !taken.insert(partition).inserted {
+                members[index].assigned[partition.topicID][partition.partition] = nil
+                hasDuplicates = true
+            }
+        }
+        for index in members.indices {
+            for partition in members[index].revoking.all where !taken.insert(partition).inserted {
+                members[index].revoking[partition.topicID][partition.partition] = nil
+            }
+            if !members[index].revoking.isEmpty { members[index].state = .unrevoked }
+        }
+        return hasDuplicates
     }
 
     /// The conversion is one batch. Each heartbeat would try again to write one that is far too large.
@@ -85,13 +107,17 @@ extension ConsumerMember {
         self.metadata.classicMemberMetadata = classic
         self.epoch = epoch
         self.previousEpoch = epoch
-        for entry in assignment.assignedPartitions {
-            guard let topic = image.topic(named: entry.topic) else { continue }
-            // The group leader may have sent any numbers.
-            for partition in entry.partitions where topic.partitions.indices.contains(Int(partition.rawValue)) {
-                self.assigned[topic.id][partition] = epoch
-            }
-        }
+        for entry in assignment.assignedPartitions { self.assigned.add(entry.partitions, of: entry.topic, epoch, image) }
+        // A cooperative member reads what it has reported until it gets an assignment that lacks it.
+        for entry in subscription.ownedPartitions { self.revoking.add(entry.partitions, of: entry.topic, epoch, image) }
+    }
+}
+
+extension OwnedPartitions {
+    /// Adds those of the partitions that exist. Clients may have sent any numbers.
+    fileprivate mutating func add(_ indexes: [PartitionIndex], of name: String, _ epoch: Int32, _ image: MetadataImage) {
+        guard let topic = image.topic(named: name) else { return }
+        for index in indexes where topic.contains(index) { self[topic.id][index] = epoch }
     }
 }
 
@@ -155,8 +181,8 @@ extension ConsumerGroup {
             stored.rebalanceTimeout = member.metadata.rebalanceTimeoutMs
             stored.sessionTimeout = member.classic?.sessionTimeoutMs ?? 0
             stored.subscription = member.classic?.supportedProtocols.first { $0.name == name }?.metadata ?? .empty
-            stored.assignment = member.serialize(
-                self.targets[member.id] ?? PartitionsByTopic(), environment.topics.image)
+            // Its target may have partitions that others still own.
+            stored.assignment = member.serializedAssignment(environment.topics.image)
             return stored
         }
         turn.records += self.tombstones + [.classicGroup(key, value)]
