@@ -52,7 +52,8 @@ extension ConsumerGroup {
         for pattern in resolved where self.subscriptions.patterns[pattern.expression] != nil {
             let new = ResolvedPattern(
                 topics: Set(pattern.topics), version: version.rawValue, timestamp: turn.context.time)
-            if new.topics != self.patterns[pattern.expression]?.topics ?? [] { hasChanged = true }
+            // The first result is a change even without topics, because the subscription has not begun an epoch.
+            if new.topics != self.patterns[pattern.expression]?.topics { hasChanged = true }
             names.formUnion(new.topics)
             turn.records.append(self.patternRecord(pattern.expression, new))
         }

@@ -316,4 +316,24 @@ struct ConsumerGroupTests {
         let long = GroupHarness.joinRequest(consumer: String(repeating: "m", count: 2000))
         #expect(try harness.beat(long).errorCode == .invalidRequest)
     }
+
+    @Test("The partitions of a member whose new regular expression matches no topic go to the others")
+    func patternWithoutTopics() throws {
+        let harness = try Self.harness()
+        func resolve(_ expression: String, to topics: [String]) throws {
+            let resolved = ResolvedTopicPattern(expression: expression, topics: topics)
+            _ = try harness.ask(.resolvePatterns(group: "g", [resolved], version: harness.image.lastOffset))
+        }
+        _ = try harness.beat(Harness.joinRequest(consumer: "a", topics: nil, pattern: "t"))
+        try resolve("t", to: ["t"])
+        #expect(try harness.beat(Harness.joinRequest(consumer: "b")) == .accepted("b", epoch: 3, assigned: [2, 3]))
+        #expect(try harness.beat("a", epoch: 1) == .accepted("a", epoch: 3, assigned: [0, 1]))
+        harness.advance(.seconds(11))
+        var change = Self.heartbeat("a", epoch: 3)
+        change.subscribedTopicRegex = "none"
+        change.topicPartitions = []
+        _ = try harness.beat(change)
+        try resolve("none", to: [])
+        #expect(try harness.beat("b", epoch: 3) == .accepted("b", epoch: 4, assigned: [0, 1, 2, 3]))
+    }
 }
