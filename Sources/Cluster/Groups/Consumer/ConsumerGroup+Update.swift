@@ -106,7 +106,7 @@ extension ConsumerGroup {
     /// recent.
     ///
     /// - Returns: the epoch of the target assignment and the member's part of it.
-    private func renewTarget(
+    func renewTarget(
         _ epoch: Int32, _ update: MemberUpdate, _ topics: TopicCatalog, _ turn: inout Turn
     ) -> (epoch: Int32, target: PartitionsByTopic) {
         let previous = self.targets[update.replaced?.id ?? update.after.id] ?? PartitionsByTopic()

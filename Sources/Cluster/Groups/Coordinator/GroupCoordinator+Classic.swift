@@ -91,9 +91,10 @@ extension GroupCoordinator {
         do throws(GroupRefusal) {
             guard !request.groupId.isEmpty else { throw GroupRefusal(.invalidGroupID) }
             let id = GroupID(request.groupId)
-            if try self.groups[id]?.group.classic?.heartbeat(request, &turn) == nil {
-                guard let group = self.groups[id]?.group.consumer else { throw GroupRefusal(.unknownMemberID) }
-                try group.heartbeat(request, &self.environment, &turn)
+            if try self.groups[id]?.group.classic?.heartbeat(request, &turn) == nil,
+                try self.groups[id]?.group.consumer?.heartbeat(request, &self.environment, &turn) == nil
+            {
+                throw GroupRefusal(.unknownMemberID)
             }
         } catch {
             response.errorCode = error.code

@@ -189,4 +189,22 @@ struct MigrationTests {
         #expect(harness.synced(harness.sync("g", request.memberId, generation: 1, assignments: assignments)) != nil)
         #expect(try harness.beat(Harness.joinRequest(consumer: "a")).errorCode == code)
     }
+
+    @Test("A consumer group of classic members assigns the partitions of a member that has left, and added ones")
+    func onlyClassicMembers() throws {
+        var configuration = GroupConfiguration()
+        configuration.migrationPolicy = .upgrade
+        let (harness, classic) = try Self.classicGroup(configuration)
+        _ = try harness.beat(Harness.joinRequest(consumer: "b"))
+        var generation = try Self.rejoin(harness, classic, owned: []).generationId
+        _ = try harness.beat("b", epoch: -1)
+        for count in [4, 6] {
+            try harness.createTopics(["t": count])
+            harness.advance(.seconds(2))
+            #expect(try harness.heartbeat("g", classic, generation: generation) == .rebalanceInProgress)
+            generation = try Self.rejoin(harness, classic, owned: []).generationId
+            let synced = harness.synced(harness.sync("g", classic, generation: generation))
+            #expect(synced?.assignment == Self.versionOne(Array(0..<Int32(count))))
+        }
+    }
 }

@@ -121,14 +121,17 @@ extension ConsumerGroup {
         return response
     }
 
-    func heartbeat(
+    /// Also notices changed topics and computes a target that is due, because all members may be classic ones.
+    mutating func heartbeat(
         _ request: HeartbeatRequest, _ environment: inout ConsumerEnvironment, _ turn: inout Turn
     ) throws(GroupRefusal) {
         let member = try self.classicMember(request.memberId, request.groupInstanceId)
         guard request.generationId == member.epoch else { throw GroupRefusal(.illegalGeneration) }
         self.refreshSession(of: member, &environment, &turn)
+        let epoch = self.renewEpoch(self.subscriptions, nil, &environment.topics, &turn)
+        let target = self.renewTarget(epoch, MemberUpdate(before: member, after: member), environment.topics, &turn)
         let mustJoin =
-            GroupEpoch.has(self.targetEpoch, passed: member.epoch) || member.state == .unrevoked
+            GroupEpoch.has(target.epoch, passed: member.epoch) || member.state == .unrevoked
             || (member.state == .unreleased && !self.isWaitingForOthers(member))
         guard mustJoin else { return }
         self.expectJoin(of: member, &environment, &turn)
