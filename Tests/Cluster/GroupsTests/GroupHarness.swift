@@ -233,7 +233,7 @@ extension GroupHarness {
 
     func sync(
         _ group: String, _ member: String, generation: Int32, assignments: KeyValuePairs<String, [UInt8]> = [:],
-        instance: String? = nil
+        instance: String? = nil, protocolName: String = "range"
     ) -> CallID {
         var request = SyncGroupRequest()
         request.groupId = group
@@ -241,7 +241,7 @@ extension GroupHarness {
         request.generationId = generation
         request.groupInstanceId = instance
         request.protocolType = "consumer"
-        request.protocolName = "range"
+        request.protocolName = protocolName
         request.assignments = assignments.map { member, bytes in
             var entry = SyncGroupRequest.SyncGroupRequestAssignment()
             entry.memberId = member

@@ -35,6 +35,8 @@ extension ClassicGroup {
     private func admitSync(_ request: SyncGroupRequest) throws(GroupRefusal) {
         try self.admit(request.memberId, instanceID: request.groupInstanceId)
         guard request.generationId == self.generation else { throw GroupRefusal(.illegalGeneration) }
+        // After a conversion, the member may name the protocol that the consumer group has told it.
+        guard self.leader != nil else { throw GroupRefusal(.rebalanceInProgress) }
         let isOtherType = request.protocolType.map { $0 != self.protocolType } ?? false
         let isOtherName = request.protocolName.map { $0 != self.protocolName } ?? false
         if isOtherType || isOtherName { throw GroupRefusal(.inconsistentGroupProtocol) }

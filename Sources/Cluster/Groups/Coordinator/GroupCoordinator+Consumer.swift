@@ -39,6 +39,8 @@ extension GroupCoordinator {
             return answer
         }
         guard request.memberEpoch == 0 else {
+            // The group may have been converted when this member expired. It joins again.
+            if self.groups[id]?.group.type == .classic { throw ConsumerGroup(id).unknownMember(memberID) }
             throw self.groups[id] == nil ? Self.missing("Consumer group", id) : Self.notConsumerGroup(id)
         }
         var group = try self.newConsumerGroup(id, &turn)

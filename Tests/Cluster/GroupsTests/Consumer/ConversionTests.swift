@@ -97,4 +97,43 @@ struct ConversionTests {
         harness.advance(.seconds(6))
         #expect(try harness.heartbeat("g", x, generation: generation) == .rebalanceInProgress)
     }
+
+    private static func joinWithOtherFirstProtocol(_ harness: GroupHarness) -> CallID {
+        _ = harness.join(Harness.joinRequest("g", instance: "y", protocols: ["cooperative-sticky"]))
+        harness.advance(.seconds(2))
+        return harness.join(Harness.joinRequest("g", instance: "x", protocols: ["range", "cooperative-sticky"]))
+    }
+
+    @Test("A SyncGroup with the protocol that the classic group has selected is no fatal error after a conversion")
+    func syncAfterUpgrade() throws {
+        let harness = Harness()
+        try harness.createTopics(["t": 4])
+        let call = Self.joinWithOtherFirstProtocol(harness)
+        harness.advance(.seconds(4))
+        let x = try #require(harness.joined(call)).memberId
+        _ = try harness.beat(Harness.joinRequest(consumer: "c"))
+        let synced = harness.synced(harness.sync("g", x, generation: 1, protocolName: "cooperative-sticky"))
+        #expect(synced?.errorCode == .rebalanceInProgress)
+    }
+
+    @Test("A SyncGroup with the protocol that the consumer group has told is no fatal error after a conversion")
+    func syncAfterDowngrade() throws {
+        let harness = Harness()
+        try harness.createTopics(["t": 4])
+        _ = try harness.beat(Harness.joinRequest(consumer: "c"))
+        let joined = try #require(harness.joined(Self.joinWithOtherFirstProtocol(harness)))
+        _ = try harness.beat("c", epoch: -1)
+        let synced = harness.synced(harness.sync("g", joined.memberId, generation: joined.generationId))
+        #expect(synced?.errorCode == .rebalanceInProgress)
+    }
+
+    @Test("A member whose expiry has converted its group is told to join again")
+    func expiredMember() throws {
+        let harness = Harness()
+        try harness.createTopics(["t": 4])
+        _ = try harness.beat(Harness.joinRequest(consumer: "c"))
+        _ = harness.join(Harness.joinRequest("g", instance: "x", session: 60_000))
+        harness.advance(.seconds(46))
+        #expect(try harness.beat("c", epoch: 2).errorCode == .unknownMemberID)
+    }
 }

@@ -104,14 +104,17 @@ extension ConsumerGroup {
     ) throws(GroupRefusal) -> SyncGroupResponse {
         let member = try self.classicMember(request.memberId, request.groupInstanceId)
         guard request.generationId == member.epoch else { throw GroupRefusal(.illegalGeneration) }
-        let name = member.classic?.supportedProtocols.first?.name
-        guard request.protocolType ?? ClassicGroup.consumerProtocolType == ClassicGroup.consumerProtocolType,
-            request.protocolName == nil || request.protocolName == name
-        else { throw GroupRefusal(.inconsistentGroupProtocol) }
-        if GroupEpoch.has(self.targetEpoch, passed: member.epoch), member.state != .unrevoked {
+        guard request.protocolType ?? ClassicGroup.consumerProtocolType == ClassicGroup.consumerProtocolType else {
+            throw GroupRefusal(.inconsistentGroupProtocol)
+        }
+        // Before a conversion, the member may have been told any of its protocols. A classic record keeps only one.
+        let names = member.classic?.supportedProtocols.map(\.name) ?? []
+        let isKnown = request.protocolName.map(names.contains) ?? true
+        if GroupEpoch.has(self.targetEpoch, passed: member.epoch), member.state != .unrevoked || !isKnown {
             self.expectJoin(of: member, &environment, &turn)
             throw GroupRefusal(.rebalanceInProgress)
         }
+        guard isKnown else { throw GroupRefusal(.inconsistentGroupProtocol) }
         environment.deadlines.cancel(GroupTimer(group: self.id, purpose: .classicSync(member: member.id)))
         self.refreshSession(of: member, &environment, &turn)
         var response = SyncGroupResponse()
