@@ -172,7 +172,7 @@ extension ClassicGroup {
         }
     }
 
-    /// The coordinator has loaded the group. Every member gets a new session timeout.
+    /// The coordinator has loaded the group, or converted it from a consumer group. Every member gets a new session timeout.
     mutating func activated(_ turn: inout Turn) {
         for member in self.orderedMembers { self.refreshSession(of: member.id, &turn) }
         if self.members.count > turn.configuration.memberCountMax {
@@ -180,6 +180,9 @@ extension ClassicGroup {
                 .coordinator,
                 "Freshly-loaded group \(self.id) (size \(self.members.count)) is over capacity "
                     + "\(turn.configuration.memberCountMax)", &turn)
+        } else if self.phase == .stable, self.leader == nil {
+            // Only a conversion stores members without a leader.
+            self.rebalance(.protocolChanged, "Downgrade group \(self.id) from consumer to classic.", &turn)
         }
     }
 }

@@ -134,7 +134,7 @@ extension GroupCoordinator {
 
     mutating func consumerTimerRang(_ timer: GroupTimer, _ instant: Instant, _ turn: inout Turn) {
         guard self.environment.deadlines.rings(instant, timer, &turn) else { return }
-        if timer.purpose == .conversion { self.groups[timer.group]?.group.classic?.converted(&turn) }
+        if timer.purpose == .conversion { self.groups[timer.group]?.group.classic?.activated(&turn) }
         guard case .consumer(let group) = self.groups[timer.group]?.group else { return }
         switch timer.purpose {
         case .session, .rebalance, .shareSession, .shareHeartbeat, .streamsSession, .taskRevocation, .initialDelay:

@@ -115,8 +115,9 @@ struct MigrationTests {
         #expect(try harness.state(of: "g") == "PreparingRebalance")
         let join = harness.join(Harness.joinRequest("g", member: classic))
         #expect(harness.joined(join)?.errorCode == .noError)
+        // The log has no assignment of a leader yet.
         try harness.takeOver()
-        #expect(try harness.state(of: "g") == "Stable")
+        #expect(try harness.state(of: "g") == "PreparingRebalance")
     }
 
     @Test("The migration policy can prevent conversions")

@@ -36,7 +36,8 @@ extension ConsumerGroup {
             members.append(try ConsumerMember(member, of: classic, epoch: epoch, topics.image))
         }
         let hasDuplicates = Self.settleOwners(&members)
-        let isFinal = classic.phase == .stable && !hasDuplicates && !classic.isAssignmentOutdated(in: topics.image)
+        let isSettled = classic.phase == .stable && classic.leader != nil
+        let isFinal = isSettled && !hasDuplicates && !classic.isAssignmentOutdated(in: topics.image)
         var subscriptions = SubscriptionCounts()
         for member in members { subscriptions.add(member) }
         let hash = topics.hash(of: subscriptions.names.keys)
@@ -128,14 +129,6 @@ extension ClassicGroup {
             guard var waiting = self.members[member.id] else { continue }
             self.refuseCalls(of: &waiting, .rebalanceInProgress, memberID: member.id, &turn)
             self.members[member.id] = waiting
-        }
-    }
-
-    /// Starts a rebalance after the conversion from a consumer group.
-    mutating func converted(_ turn: inout Turn) {
-        self.activated(&turn)
-        if self.phase == .stable {
-            self.rebalance(.protocolChanged, "Downgrade group \(self.id) from consumer to classic.", &turn)
         }
     }
 }
