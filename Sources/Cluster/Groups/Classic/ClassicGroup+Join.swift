@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import KafkaProtocol
 import StateMachine
 
@@ -9,6 +10,7 @@ struct ClassicJoin {
     let call: CallID
     /// The id for a new member.
     let newMemberID: String
+    let image: MetadataImage
 
     var isNewMember: Bool { self.request.memberId.isEmpty }
 
@@ -147,7 +149,7 @@ extension ClassicGroup {
     // MARK: - Static members
 
     /// A static member was restarted. It gets a new id, and the old one is fenced. In a stable group the other members
-    /// are not affected, unless the group would select another protocol.
+    /// are not affected, unless the group would select another protocol or needs another assignment.
     private mutating func replaceStaticMember(_ oldID: String, _ join: ClassicJoin, _ turn: inout Turn) {
         guard var oldMember = self.members.removeValue(forKey: oldID) else {
             self.refuse(join, .unknownMemberID, memberID: "", &turn)
@@ -162,7 +164,11 @@ extension ClassicGroup {
         if leader == oldID { self.leader = newID }
         self.update(newID, join, &turn)
         self.refreshSession(of: newID, &turn)
+        if self.phase == .stable { self.subscribedTopics = self.readSubscriptions() }
         switch self.phase {
+        case .stable where self.isAssignmentOutdated(in: join.image):
+            // The member has other topics now, or has stopped before it could ask for the next rebalance.
+            self.rebalance(.subscriptionChanged, "Static member \(newID) finds an outdated assignment", &turn)
         case .stable where self.chooseProtocol() == self.protocolName:
             self.answerReplacement(newID, formerLeader: leader, join, &turn)
             self.replacement = StaticReplacement(oldMember: oldMember, newID: newID, leader: leader)

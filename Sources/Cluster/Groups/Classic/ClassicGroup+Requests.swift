@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaStoredMessages
@@ -8,7 +9,7 @@ extension ClassicGroup {
     // MARK: - SyncGroup
 
     /// A member requests its assignment. The leader sends the assignments of all members; the others wait for them.
-    mutating func sync(_ request: SyncGroupRequest, _ call: CallID, _ turn: inout Turn) {
+    mutating func sync(_ request: SyncGroupRequest, _ call: CallID, _ image: MetadataImage, _ turn: inout Turn) {
         do throws(GroupRefusal) {
             try self.admitSync(request)
         } catch {
@@ -26,6 +27,10 @@ extension ClassicGroup {
             case .toSync(let older): turn.answer(older, .sync(SyncGroupResponse(error: .rebalanceInProgress)))
             }
             if self.leader == request.memberId { self.assign(request.assignments, &turn) }
+        case .stable where self.leader == request.memberId && self.isAssignmentOutdated(in: image):
+            // A restarted leader has skipped the assignment, and watches only for partitions that are added from now on.
+            self.rebalance(.topicsChanged, "Leader \(request.memberId) finds an outdated assignment", &turn)
+            turn.answer(call, .sync(SyncGroupResponse(error: .rebalanceInProgress)))
         case .stable:
             self.noteSync(of: request.memberId)
             turn.answer(call, .sync(self.syncResponse(self.members[request.memberId]?.assignment ?? .empty)))

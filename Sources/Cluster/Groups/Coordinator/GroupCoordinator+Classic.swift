@@ -15,6 +15,7 @@ extension GroupCoordinator {
             return
         }
         let isNewMember = request.memberId.isEmpty
+        let image = self.environment.topics.image
         if !isNewMember, self.groups[id]?.group.hasMembership != true {
             turn.answer(call, .join(ClassicGroup.refusal(.unknownMemberID, memberID: request.memberId)))
             return
@@ -22,7 +23,7 @@ extension GroupCoordinator {
         if case .consumer(let group) = self.groups[id]?.group {
             guard group.isEmpty else {
                 let newID = isNewMember ? self.newMemberUUID() : ""
-                let join = ClassicJoin(request: request, caller: caller, call: call, newMemberID: newID)
+                let join = ClassicJoin(request: request, caller: caller, call: call, newMemberID: newID, image: image)
                 self.join(join, toConsumerGroup: id, &turn)
                 return
             }
@@ -34,7 +35,8 @@ extension GroupCoordinator {
         }
         let join = ClassicJoin(
             request: request, caller: caller, call: call,
-            newMemberID: isNewMember ? self.newMemberID(for: request.groupInstanceId ?? caller.clientID) : "")
+            newMemberID: isNewMember ? self.newMemberID(for: request.groupInstanceId ?? caller.clientID) : "",
+            image: image)
         let position = self.groups.add(id)
         if case .simple = self.groups[position: position]?.group {
             self.groups[position: position]?.group = .classic(ClassicGroup(id, time: turn.context.time))
@@ -83,7 +85,7 @@ extension GroupCoordinator {
             turn.answer(call, .sync(SyncGroupResponse(error: error)))
             return
         }
-        self.groups[id]?.group.classic?.sync(request, call, &turn)
+        self.groups[id]?.group.classic?.sync(request, call, self.environment.topics.image, &turn)
     }
 
     mutating func heartbeat(_ request: HeartbeatRequest, _ call: CallID, _ turn: inout Turn) {

@@ -139,4 +139,26 @@ struct StaticMemberTests {
         harness.advance(.seconds(2))
         #expect(try harness.state(of: "g") == "PreparingRebalance")
     }
+
+    @Test("A restarted member starts a rebalance if it has other topics, or if a partition has no owner")
+    func outdatedAssignment() throws {
+        let cases: [(topics: [String], assigned: [Int32], state: String)] = [
+            (["t"], [2, 3], "Stable"), (["t"], [2], "PreparingRebalance"), ([], [2, 3], "PreparingRebalance"),
+        ]
+        for (topics, assigned, state) in cases {
+            let harness = GroupHarness()
+            _ = try harness.staticPair(y: assigned)
+            _ = harness.join(GroupHarness.joinRequest("g", instance: "y", topics: topics))
+            #expect(try harness.state(of: "g") == state)
+        }
+    }
+
+    @Test("A restarted leader assigns the partitions that were added before its SyncGroup")
+    func growthBeforeSync() throws {
+        let harness = GroupHarness()
+        _ = try harness.staticPair()
+        let leader = try #require(harness.joined(harness.rejoin("", instance: "x", owned: []))).memberId
+        try harness.createTopics(["t": 5])
+        #expect(harness.synced(harness.sync("g", leader, generation: 1))?.errorCode == .rebalanceInProgress)
+    }
 }
