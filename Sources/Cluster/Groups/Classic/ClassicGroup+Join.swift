@@ -85,6 +85,9 @@ extension ClassicGroup {
         } else {
             self.addMember(join.newMemberID, join, &turn)
         }
+        if let instance = join.request.groupInstanceId, self.replacement == nil {
+            self.logNewID(join.newMemberID, of: instance, &turn)
+        }
     }
 
     /// The maximum time that the JoinGroup of a new member waits. The member sends no heartbeats during that time, and
@@ -172,7 +175,7 @@ extension ClassicGroup {
         case .stable where self.chooseProtocol() == self.protocolName:
             self.answerReplacement(newID, formerLeader: leader, join, &turn)
             self.replacement = StaticReplacement(oldMember: oldMember, newID: newID, leader: leader)
-            turn.records.append(self.record())
+            turn.records.append(self.record(self.value()))
         case .stable:
             self.rebalance(
                 .subscriptionChanged,

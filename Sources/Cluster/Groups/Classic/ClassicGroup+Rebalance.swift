@@ -89,7 +89,7 @@ extension ClassicGroup {
         self.subscribedTopics = self.readSubscriptions()
         guard !self.members.isEmpty else {
             self.enter(.empty, turn.context.time)
-            turn.records.append(self.record())
+            turn.records.append(self.record(self.value()))
             return
         }
         self.enter(.completingRebalance, turn.context.time)

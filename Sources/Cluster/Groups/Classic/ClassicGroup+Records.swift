@@ -4,10 +4,14 @@ import KafkaProtocol
 import KafkaStoredMessages
 
 extension ClassicGroup {
-    /// The record of this generation: its members with their assignments.
-    func record(assigning assignments: [String: ByteSlice]? = nil) -> GroupRecord {
+    func record(_ value: GroupMetadataValue) -> GroupRecord {
         var key = GroupMetadataKey()
         key.group = self.id.text
+        return .classicGroup(key, value)
+    }
+
+    /// This generation: its members with their assignments.
+    func value(assigning assignments: [String: ByteSlice]? = nil) -> GroupMetadataValue {
         var value = GroupMetadataValue()
         value.protocolType = self.protocolType ?? ""
         value.generation = self.generation
@@ -26,12 +30,22 @@ extension ClassicGroup {
             stored.assignment = assignments.map { $0[member.id] ?? .empty } ?? member.assignment
             return stored
         }
-        return .classicGroup(key, value)
+        return value
+    }
+
+    /// Writes the last generation again with a static member's new id. The next coordinator would fence it otherwise.
+    func logNewID(_ memberID: String, of instance: String, _ turn: inout Turn) {
+        guard var value = self.logged, let index = value.members.firstIndex(where: { $0.groupInstanceId == instance })
+        else { return }
+        if value.leader == value.members[index].memberId { value.leader = memberID }
+        value.members[index].memberId = memberID
+        turn.records.append(self.record(value))
     }
 
     /// The record of this group was written to the log.
     mutating func written(_ stored: GroupMetadataValue) {
         self.replacement = nil
+        self.logged = stored
         guard self.phase == .completingRebalance, stored.generation == self.generation else { return }
         for member in stored.members { self.members[member.memberId]?.assignment = member.assignment }
         self.phase = .stable

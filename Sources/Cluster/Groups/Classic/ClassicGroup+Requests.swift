@@ -58,7 +58,7 @@ extension ClassicGroup {
         for entry in given where self.members[entry.memberId] != nil {
             assignments[entry.memberId] = entry.assignment.detached
         }
-        turn.records.append(self.record(assigning: assignments))
+        turn.records.append(self.record(self.value(assigning: assignments)))
         for member in self.orderedMembers {
             guard let call = self.members[member.id]?.takeSyncCall() else { continue }
             turn.answer(call, .sync(self.syncResponse(assignments[member.id] ?? .empty)))

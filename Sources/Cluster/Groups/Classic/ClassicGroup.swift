@@ -68,6 +68,8 @@ struct ClassicGroup: Sendable {
     var initialDelay: InitialDelay?
     /// A static member whose new id is being written.
     var replacement: StaticReplacement?
+    /// The last record of the group, which the next coordinator would load.
+    var logged: GroupMetadataValue?
     private var nextOrder: UInt64 = 0
 
     /// The initial delay of a group that was empty. Each new member extends it.
@@ -101,6 +103,8 @@ struct ClassicGroup: Sendable {
         self.leader = stored.leader
         for member in stored.members { self.add(ClassicMember(member, protocolName: stored.protocol)) }
         self.subscribedTopics = self.readSubscriptions()
+        // `stored` would keep a buffer of the log alive.
+        self.logged = self.value()
     }
 }
 

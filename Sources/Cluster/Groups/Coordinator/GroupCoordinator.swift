@@ -51,7 +51,7 @@ package struct GroupCoordinator: CoordinatorMachine {
         switch request {
         case .join(let request):
             self.join(request, caller, call, &turn)
-            // The join phase writes no records, so its responses need not wait for a commit.
+            // The join phase rarely writes records, and without them its responses need not wait for a commit.
             return self.finish(turn, isImmediate: true)
         case .sync(let request): self.sync(request, call, &turn)
         case .heartbeat(let request): self.heartbeat(request, call, &turn)

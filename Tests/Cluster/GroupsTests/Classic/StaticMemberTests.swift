@@ -161,4 +161,14 @@ struct StaticMemberTests {
         try harness.createTopics(["t": 5])
         #expect(harness.synced(harness.sync("g", leader, generation: 1))?.errorCode == .rebalanceInProgress)
     }
+
+    @Test("The next coordinator does not fence a member that has restarted during a rebalance")
+    func restartBeforeTakeover() throws {
+        let harness = GroupHarness()
+        let (x, _) = try harness.staticPair()
+        _ = harness.rejoin(x, instance: "x", owned: [])
+        let y = try #require(harness.joined(harness.rejoin("", instance: "y", owned: []))).memberId
+        try harness.takeOver()
+        #expect(harness.joined(harness.rejoin(y, instance: "y", owned: []))?.errorCode == .noError)
+    }
 }
