@@ -30,7 +30,7 @@ extension ConsumerGroup {
     mutating func heartbeat(
         _ heartbeat: ConsumerHeartbeat, _ environment: inout ConsumerEnvironment, _ turn: inout Turn
     ) throws(GroupRefusal) -> (response: ConsumerGroupHeartbeatResponse, patterns: [String]) {
-        try self.checkRoom(for: heartbeat.memberID, turn.configuration)
+        try self.checkRoom(for: heartbeat.memberID, instance: heartbeat.request.instanceId, turn.configuration)
         var update = try self.admit(heartbeat, &turn)
         update.after.update(heartbeat.request, heartbeat.caller)
         try self.advance(&update, &environment, &turn)
@@ -60,11 +60,12 @@ extension ConsumerGroup {
     /// Members choose their ids, which are hashed for each of their partitions. Generated ids are a little shorter.
     static let memberIDBytesMax = 1100
 
-    func checkRoom(for memberID: String, _ configuration: GroupConfiguration) throws(GroupRefusal) {
+    func checkRoom(for memberID: String, instance: String?, _ configuration: GroupConfiguration) throws(GroupRefusal) {
         guard memberID.utf8.count <= Self.memberIDBytesMax else {
             throw GroupRefusal(.invalidRequest, "MemberId is too long.")
         }
-        guard self.members.count >= configuration.consumerMemberCountMax, self.members[memberID] == nil else { return }
+        let hasPlace = self.members[memberID] != nil || instance.flatMap { self.instances[$0] } != nil
+        guard self.members.count >= configuration.consumerMemberCountMax, !hasPlace else { return }
         throw GroupRefusal(
             .groupMaxSizeReached,
             "The consumer group has reached its maximum capacity of \(configuration.consumerMemberCountMax) members.")
@@ -78,7 +79,13 @@ extension ConsumerGroup {
         if let instance = request.instanceId {
             let present = self.instances[instance].flatMap { self.members[$0] }
             if isJoining {
-                if let present, present.classic == nil, present.epoch != ConsumerMember.awayEpoch {
+                if let known = self.members[heartbeat.memberID] {
+                    guard known.instanceID == instance else {
+                        throw GroupRefusal(
+                            .invalidRequest,
+                            "Member \(known.id) cannot take the instance id \(instance). Join with a new member id.")
+                    }
+                } else if let present, present.classic == nil, present.epoch != ConsumerMember.awayEpoch {
                     throw GroupRefusal(
                         .unreleasedInstanceID,
                         "Static member \(heartbeat.memberID) with instance id \(instance) cannot join the group because "
@@ -98,13 +105,13 @@ extension ConsumerGroup {
         return MemberUpdate(before: member, after: member, owned: heartbeat.owned)
     }
 
-    /// Creates a new member. A returning static member takes over the assignment of its previous member id.
+    /// Creates a member, unless it joins again. A returning static member takes over the assignment of its previous member id.
     func joining(
         _ memberID: String, replacing present: ConsumerMember?,
         owned: [(topic: TopicID, partitions: [PartitionIndex])]?,
         _ turn: inout Turn
     ) -> MemberUpdate {
-        guard let present else {
+        guard let present, present.id != memberID || present.epoch == ConsumerMember.awayEpoch else {
             let member = self.members[memberID] ?? ConsumerMember(id: memberID)
             return MemberUpdate(before: member, after: member, owned: owned)
         }

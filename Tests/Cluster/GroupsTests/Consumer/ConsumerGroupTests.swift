@@ -336,4 +336,26 @@ struct ConsumerGroupTests {
         try resolve("none", to: [])
         #expect(try harness.beat("b", epoch: 3) == .accepted("b", epoch: 4, assigned: [0, 1, 2, 3]))
     }
+
+    @Test("A static member joins again with its member id, but cannot change its instance id")
+    func staticRejoin() throws {
+        let harness = try Self.harness()
+        let first = try harness.beat(Harness.joinRequest(consumer: "a", instance: "i"))
+        let count = harness.log.count
+        #expect(try harness.beat(Harness.joinRequest(consumer: "a", instance: "i")) == first)
+        #expect(try harness.beat(Harness.joinRequest(consumer: "a", instance: "j")).errorCode == .invalidRequest)
+        #expect(harness.log.count == count)
+    }
+
+    @Test("A static member returns to a full group, with either protocol")
+    func fullGroup() throws {
+        var configuration = GroupConfiguration()
+        configuration.consumerMemberCountMax = 1
+        let harness = Harness(configuration)
+        _ = try harness.beat(Harness.joinRequest(consumer: "a", instance: "i"))
+        _ = try harness.beat("a", epoch: -2, instance: "i")
+        #expect(try harness.beat(Harness.joinRequest(consumer: "b", instance: "j")).errorCode == .groupMaxSizeReached)
+        #expect(try harness.beat(Harness.joinRequest(consumer: "b", instance: "i")).errorCode == .noError)
+        #expect(harness.joined(harness.rejoin("", instance: "i", owned: []))?.errorCode == .noError)
+    }
 }

@@ -15,7 +15,7 @@ extension ConsumerGroup {
         let request = join.request
         let memberID = join.isNewMember ? join.newMemberID : request.memberId
         guard turn.configuration.migrationPolicy != .disabled else { throw GroupRefusal(.inconsistentGroupProtocol) }
-        try self.checkRoom(for: memberID, turn.configuration)
+        try self.checkRoom(for: memberID, instance: request.groupInstanceId, turn.configuration)
         guard self.supports(request) else { throw GroupRefusal(.inconsistentGroupProtocol) }
         if join.isNewMember, join.mustKnowItsID {
             return ClassicGroup.refusal(.memberIDRequired, memberID: memberID)
