@@ -5,7 +5,7 @@ import KafkaStoredMessages
 
 extension ConsumerGroup {
     /// The group as returned by ConsumerGroupDescribe, without deleted topics.
-    func description(_ image: MetadataImage, defaultAssignor: Assignor) -> ConsumerGroupDescribeResponse.DescribedGroup
+    func description(_ image: MetadataImage, _ configuration: GroupConfiguration) -> ConsumerGroupDescribeResponse.DescribedGroup
     {
         var description = ConsumerGroupDescribeResponse.DescribedGroup()
         let members = self.sortedMembers
@@ -13,7 +13,7 @@ extension ConsumerGroup {
         description.groupState = self.stateName
         description.groupEpoch = self.epoch
         description.assignmentEpoch = self.targetEpoch
-        description.assignorName = (Self.preferredAssignor(members) ?? defaultAssignor).rawValue
+        description.assignorName = configuration.assignor(for: members).rawValue
         description.members = members.map { member in
             var entry = ConsumerGroupDescribeResponse.Member()
             entry.memberId = member.id

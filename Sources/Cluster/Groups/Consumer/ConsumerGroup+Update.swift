@@ -47,7 +47,9 @@ extension ConsumerGroup {
             try subscriptions.checkGrowth(from: self.subscriptions)
         }
         let pattern = self.notePattern(&update, subscriptions, environment.topics, &turn)
-        let mustRenew = update.hasNewNames || pattern == .resolved
+        let hasMoved = known?.instanceID != nil && update.before.metadata.rackId != update.after.metadata.rackId
+        let mustRenew =
+            update.hasNewNames || pattern == .resolved || hasMoved || self.changesAssignor(update, turn.configuration)
         let cause = known == nil ? RebalanceCause.memberJoined : .subscriptionChanged
         let epoch = self.renewEpoch(
             subscriptions, mustRenew ? cause : nil, by: update.after.id, &environment.topics, &turn)
@@ -115,10 +117,7 @@ extension ConsumerGroup {
         else {
             return (self.targetEpoch, previous)
         }
-        var members = self.members
-        if let replaced = update.replaced { members[replaced.id] = nil }
-        members[update.after.id] = update.after
-        let sorted = members.values.sorted { $0.id < $1.id }
+        let sorted = self.members(after: update).sorted { $0.id < $1.id }
         var counts: [TopicID: Int] = [:]
         let assignees = sorted.map { member in
             let ids = self.topicIDs(of: member, topics.image)
@@ -126,7 +125,7 @@ extension ConsumerGroup {
             let before = member.id == update.after.id ? previous : self.targets[member.id] ?? PartitionsByTopic()
             return Assignor.Member(id: member.id, instanceID: member.instanceID, topics: ids, previous: before)
         }
-        let assignor = Self.preferredAssignor(sorted) ?? turn.configuration.defaultAssignor
+        let assignor = turn.configuration.assignor(for: sorted)
         var target = PartitionsByTopic()
         for (member, assigned) in zip(sorted, assignor.assign(assignees, partitionCounts: counts)) {
             if member.id == update.after.id { target = assigned }
@@ -137,19 +136,13 @@ extension ConsumerGroup {
         return (epoch, target)
     }
 
-    /// The server-side assignor that most members request; nil if no member requests one.
-    static func preferredAssignor(_ members: [ConsumerMember]) -> Assignor? {
-        var votes: [Assignor: Int] = [:]
-        for member in members {
-            if let assignor = member.metadata.serverAssignor.flatMap(Assignor.init) { votes[assignor, default: 0] += 1 }
-        }
-        // If two assignors have the same number of votes, the one declared first is used.
-        var winner: Assignor?
-        for assignor in Assignor.allCases where votes[assignor, default: 0] > winner.map({ votes[$0, default: 0] }) ?? 0
-        {
-            winner = assignor
-        }
-        return winner
+    private func members(after update: MemberUpdate) -> [ConsumerMember] {
+        self.members.values.filter { $0.id != update.after.id && $0.id != update.replaced?.id } + [update.after]
+    }
+
+    private func changesAssignor(_ update: MemberUpdate, _ configuration: GroupConfiguration) -> Bool {
+        guard update.before.metadata.serverAssignor != update.after.metadata.serverAssignor else { return false }
+        return configuration.assignor(for: self.members.values) != configuration.assignor(for: self.members(after: update))
     }
 
     /// The existing topics that a member subscribes to, in ascending order.
@@ -159,5 +152,13 @@ extension ConsumerGroup {
             return names.compactMap { image.topicIDs[$0] }.sorted()
         }
         return pattern.topics.union(names).compactMap { image.topicIDs[$0] }.sorted()
+    }
+}
+
+extension GroupConfiguration {
+    /// The one of `assignors` that most members request. In a tie, the earlier one wins.
+    func assignor(for members: some Collection<ConsumerMember>) -> Assignor {
+        let votes = self.assignors.map { assignor in members.count { $0.metadata.serverAssignor == assignor.rawValue } }
+        return votes.firstIndex(of: votes.max() ?? 0).map { self.assignors[$0] } ?? .uniform
     }
 }

@@ -68,8 +68,9 @@ struct ConsumerMember: ReconcilingMember, Equatable, Sendable {
 
     func isReconciled(to targetEpoch: Int32) -> Bool { self.state == .stable && self.epoch == targetEpoch }
 
-    /// Takes the fields of a heartbeat. Null and -1 mean that a field has not changed.
+    /// Takes the fields of a heartbeat. Null and -1 mean that a field has not changed, unless the member joins.
     mutating func update(_ request: ConsumerGroupHeartbeatRequest, _ caller: GroupCaller) {
+        if request.memberEpoch == 0 { self.metadata = ConsumerMember(id: self.id).metadata }
         if let instance = request.instanceId { self.metadata.instanceId = instance }
         if let rack = request.rackId { self.metadata.rackId = rack }
         if request.rebalanceTimeoutMs != -1 { self.metadata.rebalanceTimeoutMs = request.rebalanceTimeoutMs }

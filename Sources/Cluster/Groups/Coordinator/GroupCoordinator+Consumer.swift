@@ -115,8 +115,7 @@ extension GroupCoordinator {
     /// The result of ConsumerGroupDescribe, versions 0-1, for one group.
     func describeConsumerGroup(_ id: GroupID) -> ConsumerGroupDescribeResponse.DescribedGroup {
         if case .consumer(let group) = self.groups[id]?.group {
-            return group.description(
-                self.environment.topics.image, defaultAssignor: self.configuration.defaultAssignor)
+            return group.description(self.environment.topics.image, self.configuration)
         }
         var description = ConsumerGroupDescribeResponse.DescribedGroup()
         description.groupId = id.text

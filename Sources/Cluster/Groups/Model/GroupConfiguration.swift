@@ -58,8 +58,6 @@ package struct GroupConfiguration: Hashable, Sendable {
 
     package init() {}
 
-    var defaultAssignor: Assignor { self.assignors.first ?? .uniform }
-
     func streamsStandbyCount(of group: GroupID, _ image: MetadataImage) -> Int {
         let own = image.configurations[ConfigResource(kind: .group, name: group.text)]?["streams.num.standby.replicas"]
         let count = own.flatMap { Int($0.trimmed) } ?? self.streamsStandbyCount

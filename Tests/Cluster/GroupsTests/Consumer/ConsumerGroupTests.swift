@@ -358,4 +358,34 @@ struct ConsumerGroupTests {
         #expect(try harness.beat(Harness.joinRequest(consumer: "b", instance: "i")).errorCode == .noError)
         #expect(harness.joined(harness.rejoin("", instance: "i", owned: []))?.errorCode == .noError)
     }
+
+    @Test("A static member that returns with another assignor or rack, or without its expression, begins an epoch")
+    func changedStaticMember() throws {
+        let changes: [(inout ConsumerGroupHeartbeatRequest) -> Void] = [
+            { $0.serverAssignor = "range" }, { $0.rackId = "north" }, { $0.subscribedTopicRegex = "u" },
+        ]
+        for change in changes {
+            let harness = try Self.harness()
+            var first = Harness.joinRequest(consumer: "a", instance: "i")
+            change(&first)
+            _ = try harness.beat(first)
+            _ = try harness.beat("a", epoch: -2, instance: "i")
+            harness.advance(.seconds(2))
+            #expect(try harness.beat(Harness.joinRequest(consumer: "b", instance: "i")).memberEpoch == 3)
+        }
+    }
+
+    @Test("The configured order of assignors breaks a tie, and a vote for a removed assignor does not count")
+    func assignorVotes() throws {
+        var configuration = GroupConfiguration()
+        configuration.assignors = [.range, .uniform]
+        let harness = Harness(configuration)
+        _ = try harness.beat(Harness.joinRequest(consumer: "a", assignor: "uniform"))
+        _ = try harness.beat(Harness.joinRequest(consumer: "b", assignor: "range"))
+        #expect(try harness.describeConsumers().assignorName == "range")
+        _ = try harness.beat("b", epoch: -1)
+        configuration.assignors = [.range]
+        try harness.takeOver(configuration)
+        #expect(try harness.describeConsumers().assignorName == "range")
+    }
 }
