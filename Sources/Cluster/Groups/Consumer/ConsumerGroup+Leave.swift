@@ -42,8 +42,10 @@ extension ConsumerGroup {
         for pattern in self.patterns.keys.sorted() where subscriptions.patterns[pattern] == nil {
             turn.records.append(self.patternRecord(pattern, nil))
         }
-        _ = self.beginEpoch(
+        let epoch = self.beginEpoch(
             cause, by: leaving.first?.id, hash: environment.topics.hash(of: self.topics(of: subscriptions)), &turn)
+        // An empty group has nothing to assign. Its next member need not wait for the assignment interval.
+        if leaving.count == self.members.count { turn.records.append(self.targetRecord(epoch, 0)) }
     }
 
     // MARK: - Time

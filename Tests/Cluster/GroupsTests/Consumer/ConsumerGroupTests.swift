@@ -129,7 +129,6 @@ struct ConsumerGroupTests {
         _ = try harness.beat(Harness.joinRequest(consumer: "b"))
         #expect(try harness.beat("b", epoch: -1).memberEpoch == -1)
         #expect(try harness.describeConsumers().groupState == "Empty")
-        harness.advance(.seconds(1))
         #expect(try harness.beat(Harness.joinRequest(consumer: "c")).assignment?.topicPartitions.count == 1)
     }
 
@@ -173,15 +172,14 @@ struct ConsumerGroupTests {
         #expect(try harness.beat("b", epoch: 3) == .accepted("b", epoch: 3, assigned: [2, 3]))
     }
 
-    @Test("Records are written in Kafka's order: joining 5, 3, 7, 6, 8, leaving 8, 7, 5, 3")
+    @Test("Records are written in Kafka's order: joining 5, 3, 7, 6, 8, leaving 8, 7, 5, 3, 6")
     func recordOrder() throws {
         let harness = try Self.harness()
         _ = try harness.beat(Harness.joinRequest(consumer: "a"))
         _ = try harness.beat("a", epoch: -1)
         let types = harness.log.map { entry in entry.record.key.withUnsafeBytes { Int($0[1]) } }
-        #expect(types == [5, 3, 7, 6, 8, 8, 7, 5, 3])
-        #expect(
-            harness.log.map { $0.record.value == nil } == [false, false, false, false, false, true, true, true, false])
+        #expect(types == [5, 3, 7, 6, 8, 8, 7, 5, 3, 6])
+        #expect(harness.log.indices.filter { harness.log[$0].record.value == nil } == [5, 6, 7])
     }
 
     @Test("Invalid requests of a member are rejected")
