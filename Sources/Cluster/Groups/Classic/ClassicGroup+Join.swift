@@ -29,6 +29,7 @@ extension ClassicGroup {
         guard self.hasRoom(for: memberID, turn.configuration) else {
             self.remove(memberID, &turn)
             self.refuse(join, .groupMaxSizeReached, memberID: "", &turn)
+            self.completeJoinIfReady(&turn)
             return
         }
         guard self.supports(join.request) else {

@@ -221,4 +221,15 @@ struct JoinAndSyncTests {
         #expect(harness.events.count == before + 1)
         #expect(harness.joined(harness.join(Harness.joinRequest("g", member: members[1])))?.leader == members[1])
     }
+
+    @Test("The join phase ends when the last awaited member is refused because the group is full")
+    func lastMemberRefused() throws {
+        let harness = GroupHarness()
+        let members = try harness.stableGroup("g", memberCount: 2)
+        var configuration = GroupConfiguration()
+        configuration.memberCountMax = 1
+        try harness.takeOver(configuration)
+        let calls = members.map { harness.join(GroupHarness.joinRequest("g", member: $0)) }
+        #expect(calls.map { harness.joined($0)?.errorCode } == [.noError, .groupMaxSizeReached])
+    }
 }
