@@ -82,7 +82,11 @@ struct GroupCalls: Sendable {
             }
         }
         self.shards.run(partition, commands, inLineFor: group) { index, answer in
-            collected.add(Self.clientReply(answer), at: index)
+            switch answer {
+            case .refused(.messageTooLarge), .refused(.recordListTooLarge):
+                collected.add(.refused(.invalidCommitOffsetSize), at: index)
+            case .answer, .refused: collected.add(Self.clientReply(answer), at: index)
+            }
         }
     }
 

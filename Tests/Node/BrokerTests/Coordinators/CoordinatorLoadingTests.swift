@@ -80,6 +80,11 @@ import Testing
         var heartbeat = HeartbeatRequest()
         heartbeat.groupId = "reports"
         #expect(try test.ask(heartbeat).errorCode == .noError)
+        var sync = SyncGroupRequest()
+        sync.groupId = "reports"
+        sync.protocolType = "consumer"
+        sync.protocolName = "range"
+        #expect(try test.ask(sync).errorCode == .rebalanceInProgress)
         test.disk.corrupt(Self.log, at: place, flipping: 1)
         #expect(try self.poll(test) { try self.committed(test) == .offset(Self.offset) })
     }
