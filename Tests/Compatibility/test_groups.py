@@ -5,18 +5,19 @@ import contextlib
 import json
 import re
 import select
+import struct
 import subprocess
 import time
 import uuid
 
 import pytest
-from confluent_kafka import KafkaError, TopicPartition
+from confluent_kafka import ConsumerGroupTopicPartitions, KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from kafka.protocol.consumer import OffsetCommitRequest, OffsetFetchRequest
+from kafka.protocol.consumer import JoinGroupRequest, OffsetCommitRequest, OffsetFetchRequest, SyncGroupRequest
 
 from cluster import create_topic, kafka_tool, paused, wait_until
 from group_members import committed, fill, make_consumer, numbers, poll_until
-from group_requests import commit_topics
+from group_requests import commit_topics, join_fields, sync_fields
 from tools import needs_kafka
 from topics import new_topic, send
 from wire import Wire, batch
@@ -278,3 +279,21 @@ def test_the_groups_command(cluster, apus):
               if entry["type"] == "groupRecord" and entry["key"]["group"] == group]
     assert {entry["record"] for entry in stored} == {"offset", "classicGroup"}
     assert stored[-1]["record"] == "classicGroup" and stored[-1]["value"] is None
+
+
+def test_a_subscribed_partition_without_an_owner_is_described_with_its_lag(cluster, apus):
+    topic, group = new_topic(cluster), f"g-{uuid.uuid4().hex[:8]}"
+    fill(cluster, topic, 6)
+    admin = AdminClient({"bootstrap.servers": cluster.plain})
+    admin.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(group, [TopicPartition(topic, 1, 1)])])[group].result(30)
+    name = struct.pack(">hih", 0, 1, len(topic)) + topic.encode()
+    fields = join_fields(group, instance="i", session=60_000)
+    fields["protocols"][0].metadata = name + struct.pack(">i", -1)
+    with Wire(admin.describe_consumer_groups([group])[group].result(30).coordinator.port) as wire:
+        joined = wire.ask(JoinGroupRequest, 5, **fields)
+        only_partition_0 = name + struct.pack(">iii", 1, 0, -1)
+        synced = wire.ask(SyncGroupRequest, 3, **sync_fields(group, joined.member_id, joined.generation_id, only_partition_0))
+    assert synced.error_code == 0
+    report = json.loads(subprocess.check_output([apus, "groups", "describe", "--group", group, "--json", "-b", cluster.plain], timeout=60))
+    rows = [(row["member"], row["committed"], row["lag"]) for row in report["partitions"]]
+    assert rows == [(joined.member_id, None, None), (None, 1, 1), (None, None, 2)]

@@ -50,6 +50,8 @@ package struct DescribedGroup: Hashable, Sendable {
     package var protocolName: String
     package var coordinator: NodeID
     package var members: [Member]
+    /// The topics of the members. Empty for a share group, a streams group, and a classic group that rebalances.
+    package var subscribedTopics: Set<String> = []
     /// Whether some members of a consumer group use the classic protocol.
     package var isMixed = false
     /// Only in a streams group.
@@ -174,6 +176,17 @@ extension Admin {
             throw .refused(group.errorCode, group.errorMessage, "describing group '\(id)'")
         }
         return DescribedGroup(group, coordinator: node)
+    }
+
+    /// The subscribed partitions that have neither an owner nor one of the `committed` offsets. All their records are lag.
+    package func unreadPartitions(
+        of group: DescribedGroup, committed: [TopicPartition: Offset]
+    ) async throws(ClientError) -> Set<TopicPartition> {
+        let subscribed = try await self.visibleTopics(among: group.subscribedTopics).flatMap { topic in
+            topic.partitions.indices.map { TopicPartition(topic: topic.name, partition: PartitionIndex(Int32($0))) }
+        }
+        return Set(subscribed.filter { committed[$0, default: .unknown] < 0 })
+            .subtracting(group.members.flatMap(\.partitions))
     }
 
     /// The committed offsets of a group.
@@ -320,6 +333,9 @@ extension DescribedGroup {
             protocolName: group.assignorName,
             coordinator: coordinator, members: members)
         self.isMixed = group.members.contains { $0.memberType == 0 }
+        // Only the targets show what regular expressions match.
+        self.subscribedTopics = Set(
+            group.members.flatMap { $0.subscribedTopicNames + $0.targetAssignment.topicPartitions.map(\.topicName) })
     }
 
     fileprivate init(_ group: DescribeGroupsResponse.DescribedGroup, coordinator: NodeID) {
@@ -334,5 +350,8 @@ extension DescribedGroup {
             id: group.groupId, state: group.groupState, protocolType: group.protocolType,
             protocolName: group.protocolData,
             coordinator: coordinator, members: members)
+        guard group.protocolType == "consumer" else { return }
+        self.subscribedTopics = Set(
+            group.members.flatMap { ConsumerProtocolSubscription.topics(in: $0.memberMetadata) ?? [] })
     }
 }

@@ -17,7 +17,7 @@ package struct TopicFigures: Hashable, Sendable {
 package struct GroupPositionLag: Hashable, Sendable {
     package var partition: TopicPartition
     package var committed: Offset
-    /// Negative for a share group.
+    /// Negative for a share group, and for a partition with neither an owner nor a commit.
     package var committedAt: Timestamp
     /// Nil if the leader or the coordinator did not respond.
     package var log: UnreadLog?
@@ -222,8 +222,10 @@ package final class ClusterReport: Sendable {
                 unfinished: ShareLag.records(
                     from: place.offset, finishedCount: finishedCount, logStart: log.start, end: log.end))
         }
+        // A group that has never committed has lost no records to retention.
+        let committed = finishedCount == nil && commit.time == .none ? log?.start ?? 0 : place.offset
         return GroupPositionLag(
-            partition: partition, committed: place.offset, committedAt: commit.time, log: log, lag: lag,
+            partition: partition, committed: committed, committedAt: commit.time, log: log, lag: lag,
             caughtUpAt: lag.records == 0 ? time : caughtUp[partition])
     }
 }

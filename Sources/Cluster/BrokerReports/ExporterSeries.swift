@@ -31,7 +31,8 @@ package struct ExporterSeries: Sendable {
             to: seriesMax, size: { Self.size(of: $0, image) }, owner: { image.owners(ofGroup: $0.id) })
         for group in shown {
             self.add("kafka_consumergroup_members", "Members of a group.", [("consumergroup", group.id)], group.members)
-            let byTopic = Dictionary(grouping: group.positions.filter { $0.committed >= 0 }) { $0.partition.topic }
+            let committed = group.positions.filter { $0.committed >= 0 && $0.committedAt != .none }
+            let byTopic = Dictionary(grouping: committed) { $0.partition.topic }
             for (name, positions) in byTopic.sorted(by: { $0.key < $1.key }) {
                 if let topic = image.topic(named: name) { self.addOffsets(positions, of: group.id, in: topic, report) }
             }

@@ -43,16 +43,7 @@ struct GroupRouteTests {
         try APICluster.run { api in
             try api.createTopic("t")
             try api.play(#"POST group/offsets?id=g {"offsets":[{"topic":"t","partition":0,"offset":0}]} -> 204"#)
-            let joined = try api.withKafka { kafka in
-                var request = ConsumerGroupHeartbeatRequest()
-                request.groupId = "g"
-                request.memberId = "m"
-                request.rebalanceTimeoutMs = 60_000
-                request.subscribedTopicNames = ["t"]
-                request.topicPartitions = []
-                return try await kafka.request(request, to: .broker(1)).errorCode
-            }
-            try #require(joined == .noError)
+            try Self.join(api, subscribingTo: ["t"])
             try api.allow("bob", "DESCRIBE GROUP g")
             try api.play(
                 #"""
@@ -90,5 +81,35 @@ struct GroupRouteTests {
                     -> 503 message~offsets.topic.replication.factor
                 """#)
         }
+    }
+
+    @Test("a subscribed partition without an owner and without a commit counts as lag")
+    func unownedPartition() throws {
+        try APICluster.run { api in
+            try api.createTopic("t")
+            try api.play(#"POST group/offsets?id=g {"offsets":[{"topic":"t","partition":0,"offset":0}]} -> 204"#)
+            try Self.join(api, subscribingTo: ["t", "u"])
+            // The member sends no further heartbeat, so it does not get the new topic.
+            try api.createTopic("u")
+            try api.produce(["a", "b", "c"], at: [1, 2, 3], to: "u")
+            try api.play(
+                #"""
+                GET group?id=g -> 200 offsets.topic=[t,u]; offsets.member=[m,null]; lag.records=3
+                GET groups -> 200 data.lag.records=[3]
+                """#)
+        }
+    }
+
+    private static func join(_ api: APICluster, subscribingTo topics: [String]) throws {
+        let joined = try api.withKafka { kafka in
+            var request = ConsumerGroupHeartbeatRequest()
+            request.groupId = "g"
+            request.memberId = "m"
+            request.rebalanceTimeoutMs = 60_000
+            request.subscribedTopicNames = topics
+            request.topicPartitions = []
+            return try await kafka.request(request, to: .broker(1)).errorCode
+        }
+        try #require(joined == .noError)
     }
 }

@@ -18,7 +18,7 @@ extension KafkaMessage {
 
 extension ConsumerProtocolSubscription {
     /// The topics of a subscription, or nil if it cannot be decoded: clients define their own formats.
-    static func topics(in bytes: ByteSlice) -> [String]? {
+    package static func topics(in bytes: ByteSlice) -> [String]? {
         var reader = ByteReader(bytes)
         do throws(DecodeError) {
             _ = try reader.readInt16()

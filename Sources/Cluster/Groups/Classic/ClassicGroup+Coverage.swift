@@ -6,7 +6,7 @@ import KafkaStoredMessages
 // The leader of a classic group assigns. The coordinator only checks the result where the leader cannot.
 extension ClassicGroup {
     /// The subscribed partitions that the last assignment gives to no member; empty unless all can be decoded.
-    func unassignedPartitions(in image: MetadataImage) -> [TopicPartition] {
+    func unassignedPartitions(in image: MetadataImage) -> Set<TopicPartition> {
         guard let topics = self.subscribedTopics else { return [] }
         var unassigned = image.partitions(ofTopics: topics)
         for member in self.members.values {
@@ -15,7 +15,7 @@ extension ClassicGroup {
                 for index in entry.partitions { unassigned.remove(TopicPartition(topic: entry.topic, partition: index)) }
             }
         }
-        return unassigned.sorted()
+        return unassigned
     }
 
     /// Whether the last assignment omits a subscribed partition, or gives one to a member that has left its topic.

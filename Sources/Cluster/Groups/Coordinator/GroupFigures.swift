@@ -33,6 +33,8 @@ package struct GroupPosition: Hashable, Sendable {
     package var group: String
     package var partition: TopicPartition
     package var offset: Offset
+    /// False for the start of a partition with neither an owner nor a commit.
+    package var isCommitted = true
 
     package init(group: String, partition: TopicPartition, offset: Offset) {
         self.group = group
@@ -68,14 +70,10 @@ extension GroupCoordinator {
         for position in self.positionsOfGroups(offsetCountMax: countMax, in: image) {
             guard let entry = self.groups[position: position], !InternalTopic.isProbeGroup(entry.id.text)
             else { continue }
-            for (topic, offsets) in entry.offsets.sortedTopics {
-                let name = self.topics[topic]
-                for offset in offsets.entries {
-                    positions.append(
-                        GroupPosition(
-                            group: entry.id.text, partition: TopicPartition(topic: name, partition: offset.partition),
-                            offset: offset.offset))
-                }
+            for commit in self.commits(of: entry, image) {
+                var own = GroupPosition(group: entry.id.text, partition: commit.partition, offset: commit.offset)
+                own.isCommitted = commit.time != .none
+                positions.append(own)
             }
         }
         return positions

@@ -6,6 +6,7 @@ package struct GroupOutline: Equatable, Sendable {
     package struct Commit: Equatable, Sendable {
         package var partition: TopicPartition
         package var offset: Offset
+        /// None for a partition with neither an owner nor a commit, whose offset is 0.
         package var time: Timestamp
     }
 
@@ -38,7 +39,7 @@ extension GroupCoordinator {
             return GroupOutline(
                 id: entry.id, type: entry.group.type, state: entry.group.stateName,
                 protocolType: entry.group.protocolType, memberCount: memberCount,
-                commits: fitting.contains(position) ? self.commits(entry.offsets) : nil,
+                commits: fitting.contains(position) ? self.commits(of: entry, image) : nil,
                 leftTopics: memberCount > 0 && fitting.contains(position)
                     ? self.leftTopics(of: entry.group, entry.offsets, image) : [])
         }
@@ -47,7 +48,9 @@ extension GroupCoordinator {
     /// The groups whose committed offsets fit into a limit, of which each owner has a share for its oldest groups.
     func positionsOfGroups(offsetCountMax: Int, in image: MetadataImage) -> [Int] {
         Array(self.groups.positionRange).fairlyLimited(to: offsetCountMax) {
-            self.groups[position: $0]?.offsets.count ?? 0
+            guard let entry = self.groups[position: $0] else { return 0 }
+            let counts = entry.group.assignedTopics.lazy.compactMap { image.topic(named: $0)?.partitions.count }
+            return max(entry.offsets.count, counts.reduce(0, +))
         } owner: {
             self.groups[position: $0].map { image.owners(ofGroup: $0.id.text) }
         }
@@ -60,14 +63,36 @@ extension GroupCoordinator {
         return names.filter { !group.isSubscribed(to: $0) }
     }
 
-    private func commits(_ offsets: GroupOffsets) -> [GroupOutline.Commit] {
-        offsets.sortedTopics.flatMap { topic, offsets in
+    /// The offsets from which the group's lag counts. A subscribed partition with neither an owner nor a commit is unread.
+    func commits(of entry: GroupEntry, _ image: MetadataImage) -> [GroupOutline.Commit] {
+        let commits = entry.offsets.sortedTopics.flatMap { topic, offsets in
             let name = self.topics[topic]
             return offsets.entries.map {
                 GroupOutline.Commit(
                     partition: TopicPartition(topic: name, partition: $0.partition), offset: $0.offset,
                     time: $0.commitTimestamp)
             }
+        }
+        let unread = entry.group.unownedPartitions(in: image).subtracting(commits.lazy.map(\.partition))
+        return commits + unread.sorted().map { GroupOutline.Commit(partition: $0, offset: 0, time: .none) }
+    }
+}
+
+extension Group {
+    /// The topics whose partitions should each have an owner now.
+    fileprivate var assignedTopics: Set<String> {
+        switch self {
+        case .classic(let group): group.phase == .stable ? group.subscribedTopics ?? [] : []
+        case .consumer(let group): group.topics(of: group.subscriptions)
+        case .simple, .share, .streams: []
+        }
+    }
+
+    fileprivate func unownedPartitions(in image: MetadataImage) -> Set<TopicPartition> {
+        if let group = self.classic, group.phase == .stable { return group.unassignedPartitions(in: image) }
+        guard let group = self.consumer else { return [] }
+        return image.partitions(ofTopics: self.assignedTopics).filter {
+            !group.isOwned(TopicIDPartition(topicID: image.topicIDs[$0.topic] ?? .zero, partition: $0.partition))
         }
     }
 }

@@ -25,7 +25,7 @@ final class GroupCensus: Sendable {
     struct Reading: Sendable {
         var figures = GroupFigures()
         var lags: [GroupLag] = []
-        /// The share partitions with a start offset.
+        /// The share partitions with a start offset, and the partitions with neither an owner nor a commit.
         var startCount = 0
         /// Offsets beyond the limit, and offsets of partitions whose leader did not respond.
         var omittedLagCount: Int { self.figures.offsetCount + self.startCount - self.lags.count }
@@ -83,6 +83,7 @@ final class GroupCensus: Sendable {
         reading.startCount = places.count
         for value in awaited.wait(atMost: Self.patience) {
             reading.figures += value.figures
+            reading.startCount += value.positions.count { !$0.isCommitted }
             places += value.positions.map { ($0, nil) }
         }
         let groups = Dictionary(grouping: places) { ExactText($0.position.group) }

@@ -25,8 +25,10 @@ package struct GroupReport: Hashable, Sendable {
         /// Only for a share group.
         var share: ShareOffset?
         var delivery: Delivery?
+        /// The log start offset, only if the partition has neither an owner nor a committed offset.
+        var logStart: Offset?
 
-        /// The lag in records; nil if there is no committed offset.
+        /// The lag in records; nil if the owner has not committed yet.
         var lag: Int64? { self.measured(now: 0).records }
 
         /// The estimated stored size of the lag.
@@ -36,8 +38,9 @@ package struct GroupReport: Hashable, Sendable {
         func lagTime(now: Timestamp) -> Int64? { self.measured(now: now).milliseconds }
 
         private func measured(now: Timestamp) -> PartitionLag {
-            let log = self.committed.flatMap { self.unread?.log(from: $0, to: self.end) } ?? UnreadLog(end: self.end)
-            let lag = PartitionLag(committed: self.committed, log: log, now: now)
+            let position = self.committed ?? self.logStart
+            let log = position.flatMap { self.unread?.log(from: $0, to: self.end) } ?? UnreadLog(end: self.end)
+            let lag = PartitionLag(committed: position, log: log, now: now)
             return self.share.map { lag.ofQueue(unfinished: $0.lag) } ?? lag
         }
     }
@@ -56,23 +59,25 @@ package struct GroupReport: Hashable, Sendable {
     ///   - commitTimes: when the offsets were committed.
     ///   - shares: for a share group, the offsets of `committed` with their lags.
     ///   - leaderless: existing partitions without a leader, whose ends are unknown.
+    ///   - logStarts: of the subscribed partitions with neither an owner nor a committed offset; negative if unknown.
     package init(
         _ group: DescribedGroup, committed: [TopicPartition: Offset], ends: [TopicPartition: Offset],
         unread: [TopicPartition: UnreadSample], newest: [TopicPartition: Timestamp],
         commitTimes: [TopicPartition: Timestamp] = [:], shares: [TopicPartition: ShareOffset] = [:],
-        leaderless: Set<TopicPartition> = [], now: Timestamp
+        leaderless: Set<TopicPartition> = [], logStarts: [TopicPartition: Offset] = [:], now: Timestamp
     ) {
         self.group = group
         self.now = now
         var owners: [TopicPartition: DescribedGroup.Member] = [:]
         for member in group.members { for partition in member.partitions { owners[partition] = member } }
-        self.rows = Set(committed.keys).union(owners.keys).sorted().map { partition in
+        self.rows = Set(committed.keys).union(owners.keys).union(logStarts.keys).sorted().map { partition in
             Row(
                 partition: partition, committed: committed[partition].flatMap { $0 >= 0 ? $0 : nil },
                 end: ends[partition] ?? .unknown, hasLeader: !leaderless.contains(partition),
                 owner: owners[partition], unread: unread[partition],
                 idleSince: newest[partition].flatMap { $0 >= 0 ? $0 : nil },
-                unownedSince: owners[partition] == nil ? commitTimes[partition] : nil, share: shares[partition])
+                unownedSince: owners[partition] == nil ? commitTimes[partition] : nil, share: shares[partition],
+                logStart: logStarts[partition])
         }
     }
 
@@ -145,15 +150,19 @@ package struct GroupReport: Hashable, Sendable {
         let isQueue = group.kind == .share
         let shares = isQueue ? try await admin.shareOffsets(of: id, mayBePartial: true) : [:]
         let committed = isQueue ? shares.mapValues(\.start) : try await admin.committedOffsets(of: id)
-        let partitions = Set(committed.keys).union(group.members.flatMap(\.partitions))
+        let unowned = try await admin.unreadPartitions(of: group, committed: committed)
+        let partitions = unowned.union(committed.keys).union(group.members.flatMap(\.partitions))
         // Deleted partitions have no log end offset, and only leaders know it.
         let leaders = try await admin.leaders(of: partitions)
         let ends = try await admin.listOffsets(leaders.filter { $0.value >= 0 }.mapValues { _ in .latest })
             .mapValues(\.offset)
+        var logStarts = Dictionary(uniqueKeysWithValues: unowned.map { ($0, Offset.unknown) })
+        let readable = logStarts.filter { ends[$0.key] != nil }.mapValues { _ in StartPosition.earliest }
+        for (partition, found) in try await admin.listOffsets(readable) { logStarts[partition] = found.offset }
         var starts: [TopicPartition: Offset] = [:]
         var idle: [TopicPartition: StartPosition] = [:]
         for (partition, end) in ends {
-            guard let offset = committed[partition], offset >= 0 else { continue }
+            guard let offset = logStarts[partition] ?? committed[partition], offset >= 0 else { continue }
             // Timestamp -3 requests the record with the latest timestamp (KIP-734).
             if offset < end { starts[partition] = offset } else { idle[partition] = .timestamp(-3) }
         }
@@ -164,7 +173,8 @@ package struct GroupReport: Hashable, Sendable {
             areAllOwned || isQueue ? [:] : await CommitTimeReader.times(of: id, admin, timeout: self.sampleMax)
         var report = GroupReport(
             group, committed: committed, ends: ends, unread: unread, newest: newest, commitTimes: commitTimes,
-            shares: shares, leaderless: Set(leaders.filter { $0.value < 0 }.keys), now: WallClock.now())
+            shares: shares, leaderless: Set(leaders.filter { $0.value < 0 }.keys), logStarts: logStarts,
+            now: WallClock.now())
         guard isQueue || group.isNotReady else { return report }
         do {
             report.add(details: try await RouteCall(admin: admin).json("GET", "/group", query: ["id": id]))

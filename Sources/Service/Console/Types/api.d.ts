@@ -622,7 +622,7 @@ declare namespace API {
     protocol_type: string;
     assignor: string;
     coordinator: number;
-    /** Of the partitions with a committed offset. */
+    /** Of the partitions with a committed offset or without an owner. */
     lag: GroupLag;
     members: GroupMember[];
     offsets: GroupOffset[];

@@ -41,6 +41,8 @@ struct GroupRoutes: Sendable {
         var member: String?
         var delivery: QueueDelivery?
         var problem: String?
+        /// Whether it is subscribed, and has neither an owner nor a committed offset.
+        var isUnread = false
     }
 
     private var list: Route {
@@ -101,11 +103,23 @@ struct GroupRoutes: Sendable {
             group.kind == .share
             ? await self.positions(
                 ofQueue: id, try await admin.shareOffsets(of: id, mayBePartial: true), owners: owners)
-            : await self.positions(of: id, try await admin.committedOffsets(of: id), owners: owners)
+            : try await self.positions(of: group, owners: owners, admin)
         // The coordinator has described the group, so the caller may describe all topics that this text names.
         let obstacle =
             group.isNotReady ? await self.reports.obstacle(ofStreamsGroup: id, coordinator: coordinator) : nil
         return Details(group: group, offsets: positions, rebalances: await rebalances?.reversed(), obstacle: obstacle)
+    }
+
+    private func positions(of group: DescribedGroup, owners: [TopicPartition: String], _ admin: Admin) async throws
+        -> [Position]
+    {
+        var offsets = try await admin.committedOffsets(of: group.id)
+        let unread = try await admin.unreadPartitions(of: group, committed: offsets)
+        for partition in unread { offsets[partition] = 0 }
+        return await self.positions(of: group.id, offsets, owners: owners).map { position in
+            guard unread.contains(position.partition) else { return position }
+            return Position(partition: position.partition, measured: position.measured, isUnread: true)
+        }
     }
 
     private func positions(of id: String, _ committed: [TopicPartition: Offset], owners: [TopicPartition: String]) async
@@ -259,8 +273,8 @@ extension GroupRoutes {
         o.field("protocol_type", .string) { $0.group.protocolType }
         o.field("assignor", .string) { $0.group.protocolName }
         o.field("coordinator", .node) { $0.group.coordinator }
-        o.field("lag", Self.lag, "Of the partitions with a committed offset.") {
-            let counted = $0.offsets.filter { $0.committed != nil || $0.problem != nil }
+        o.field("lag", Self.lag, "Of the partitions with a committed offset or without an owner.") {
+            let counted = $0.offsets.filter { $0.committed != nil || $0.problem != nil || $0.isUnread }
             return PartitionLag(total: counted.map { $0.measured?.lag ?? .unknown })
         }
         o.field("members", Self.member.list) { $0.group.members }

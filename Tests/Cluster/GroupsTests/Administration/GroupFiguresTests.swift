@@ -70,4 +70,19 @@ struct GroupFiguresTests {
         harness.advance(.seconds(50))
         #expect(harness.causes == [.memberJoined, .memberJoined, .topicsChanged, .memberLeft, .memberExpired])
     }
+
+    @Test("A subscribed partition with neither an owner nor a commit has a position at its start, in both protocols")
+    func unownedPartitions() throws {
+        let harness = Harness()
+        func positions() -> [String] {
+            harness.coordinator.positions(countMax: 10, in: harness.image).map {
+                "\($0.partition) \($0.offset) \($0.isCommitted)"
+            }
+        }
+        _ = try harness.commit("g", [2: 7])
+        _ = try harness.staticPair(x: [0], y: [1])
+        #expect(positions() == ["t-2 7 true", "t-3 0 false"])
+        _ = try harness.beat(Harness.joinRequest(consumer: "c", topics: []))
+        #expect(positions() == ["t-2 7 true", "t-3 0 false"])
+    }
 }
