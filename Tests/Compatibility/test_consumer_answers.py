@@ -18,6 +18,8 @@ from wire import Wire
 
 pytestmark = needs_kafka
 
+UNRELEASED_INSTANCE_ID = 111
+
 
 def varint(number):
     return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
@@ -138,6 +140,9 @@ class Groups:
                      reader.text(), sorted(reader.array(member), key=lambda entry: (entry[-1], entry)),
                      reader.take("i")]
             reader.tags()
+            if self.side.program == "kafka" and value[3] == "Empty":
+                # Later versions of Kafka raise the assignment epoch to the group epoch, as Apus does.
+                value[5] = value[4]
             return value
         self.side.answers.append(f"describe: {UUID.sub('UUID', repr(reader.array(described)))}")
 
@@ -201,7 +206,9 @@ def test_static_members(sides):
     def script(side):
         groups = Groups(side, "static")
         groups.join("a", instance="i")
-        groups.join("a", instance="i")
+        # Later versions of Kafka let the member join again, as Apus does.
+        assert groups.join("a", instance="i")["error"] == (UNRELEASED_INSTANCE_ID if side.program == "kafka" else 0)
+        side.answers.pop()
         groups.join("b", instance="i")
         groups.beat("b", 2, instance="i")
         groups.beat("a", -2, instance="i")

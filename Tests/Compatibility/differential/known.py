@@ -12,6 +12,7 @@ UNKNOWN_SERVER_ERROR, INVALID_TOPIC, REBALANCE_IN_PROGRESS, INVALID_REQUEST = -1
 INVALID_TXN_STATE, BROKER_ID_NOT_REGISTERED, TRANSACTION_ABORTABLE, INVALID_REGULAR_EXPRESSION = 48, 102, 120, 128
 OFFSET_METADATA_TOO_LARGE, ILLEGAL_GENERATION, OUT_OF_ORDER, GROUP_ID_NOT_FOUND = 12, 22, 45, 69
 OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID, MAX_TIMESTAMP, PRODUCER_FENCED = 1, 3, 100, -3, 90
+INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID, UNRELEASED_INSTANCE_ID = 23, 25, 111
 GROUP_APIS = {
     "JoinGroup",
     "SyncGroup",
@@ -421,6 +422,86 @@ def invalid_expression_first(difference):
         and errors(kafka)
         and errors(apus) == {INVALID_REGULAR_EXPRESSION}
     )
+
+
+def described_state(difference: Difference, side: int) -> str | None:
+    return next((group.get("GroupState") for group in difference.responses[side].get("Groups", [])), None)
+
+
+def is_later_epoch(difference: Difference) -> bool:
+    is_epoch = difference.field in ("Groups.GroupEpoch", "Groups.AssignmentEpoch")
+    return difference.step.api == "ConsumerGroupDescribe" and is_epoch and difference.apus > difference.kafka
+
+
+def has_both_protocols(difference: Difference) -> bool:
+    group = difference.run.steps[-1].fields.get("GroupId")
+    return {"JoinGroup", "ConsumerGroupHeartbeat"} <= {step.api for step in difference.run.steps if step.fields.get("GroupId") == group}
+
+
+@known()
+def assignment_during_rebalance(difference: Difference) -> bool:
+    is_assignment = difference.field == "Groups.Members.MemberAssignment"
+    states = {group["GroupState"] for group in difference.responses[1].get("Groups", []) if is_assignment and group["GroupId"] == difference.keys[0]}
+    return is_assignment and not any(difference.apus) and bool(states) and "Stable" not in states
+
+
+@known()
+def epoch_of_empty_group(difference: Difference) -> bool:
+    return is_later_epoch(difference) and difference.field == "Groups.AssignmentEpoch" and any(
+        group["GroupId"] == difference.keys[0] and not group["Members"] for group in difference.responses[1]["Groups"])
+
+
+@known(ends_run=True)
+def epoch_of_conversion(difference: Difference) -> bool:
+    is_join = difference.run.steps[-1].fields.get("MemberEpoch") == 0
+    before = [apus["Groups"][0]["GroupState"] for step, _, apus in difference.run.ended
+              if step.api == "DescribeGroups" and step.number < difference.step.number and apus.get("Groups")
+              and apus["Groups"][0]["GroupId"] in difference.keys[:1]]
+    return is_later_epoch(difference) and is_join and bool(before) and before[-1] not in ("Dead", "Empty")
+
+
+@known(ends_run=True)
+def target_at_classic_heartbeat(difference: Difference) -> bool:
+    if not has_both_protocols(difference) or not any(step.api == "Heartbeat" for step in difference.run.steps):
+        return False
+    return is_later_epoch(difference) or difference.step.api == "Heartbeat" and difference.kafka + difference.apus == [0, REBALANCE_IN_PROGRESS]
+
+
+@known(ends_run=True)
+def changed_preference(difference: Difference) -> bool:
+    if difference.step.api != "ConsumerGroupDescribe":
+        return False
+    heartbeats = [step.fields for step in accepted(difference, "ConsumerGroupHeartbeat")]
+    has_preference = any(fields.get("ServerAssignor") or fields.get("RackId") for fields in heartbeats)
+    is_forgotten = difference.field in ("Groups.AssignorName", "Groups.Members.RackId")
+    is_join = difference.run.steps[-1].fields.get("MemberEpoch") == 0
+    has_no_names = is_join and difference.run.steps[-1].fields["SubscribedTopicNames"] is None
+    return is_later_epoch(difference) and (has_preference or has_no_names) or is_forgotten and has_preference
+
+
+@known(ends_run=True)
+def static_member_again(difference: Difference) -> bool:
+    if difference.field != "ErrorCode" or difference.kafka + difference.apus != [UNRELEASED_INSTANCE_ID, 0]:
+        return False
+    return any(step.fields["MemberId"] == difference.step.fields["MemberId"] for step in accepted(difference, "ConsumerGroupHeartbeat"))
+
+
+@known(ends_run=True)
+def outdated_static_assignment(difference: Difference) -> bool:
+    last = difference.run.steps[-1]
+    is_restart = last.api == "JoinGroup" and last.fields.get("GroupInstanceId") and not last.fields["MemberId"]
+    is_rebalancing = described_state(difference, 0) == "Stable" and described_state(difference, 1) in ("PreparingRebalance", "CompletingRebalance")
+    return difference.step.api == "DescribeGroups" and is_rebalancing and bool(is_restart or last.api == "SyncGroup")
+
+
+@known()
+def overtaken_member(difference: Difference) -> bool:
+    codes = difference.kafka + difference.apus
+    if difference.step.api == "SyncGroup" and codes == [INCONSISTENT_GROUP_PROTOCOL, REBALANCE_IN_PROGRESS]:
+        return has_both_protocols(difference) or any(step.api == "LeaveGroup" for step in difference.run.steps)
+    kafka, apus = difference.responses
+    is_classic = "is not a consumer group" in (kafka.get("ErrorMessage") or "")
+    return difference.step.api == "ConsumerGroupHeartbeat" and is_classic and errors(apus) == {UNKNOWN_MEMBER_ID}
 
 
 def added_partitions(run) -> set[tuple[str, str]]:
