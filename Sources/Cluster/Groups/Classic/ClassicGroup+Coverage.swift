@@ -12,7 +12,9 @@ extension ClassicGroup {
         for member in self.members.values {
             guard let assignment = member.assignment.consumerAssignment else { return [] }
             for entry in assignment.assignedPartitions {
-                for index in entry.partitions { unassigned.remove(TopicPartition(topic: entry.topic, partition: index)) }
+                for index in entry.partitions {
+                    unassigned.remove(TopicPartition(topic: entry.topic, partition: index))
+                }
             }
         }
         return unassigned

@@ -5,7 +5,8 @@ import KafkaStoredMessages
 
 extension ConsumerGroup {
     /// The group as returned by ConsumerGroupDescribe, without deleted topics.
-    func description(_ image: MetadataImage, _ configuration: GroupConfiguration) -> ConsumerGroupDescribeResponse.DescribedGroup
+    func description(_ image: MetadataImage, _ configuration: GroupConfiguration)
+        -> ConsumerGroupDescribeResponse.DescribedGroup
     {
         var description = ConsumerGroupDescribeResponse.DescribedGroup()
         let members = self.sortedMembers

@@ -142,7 +142,8 @@ extension ConsumerGroup {
 
     private func changesAssignor(_ update: MemberUpdate, _ configuration: GroupConfiguration) -> Bool {
         guard update.before.metadata.serverAssignor != update.after.metadata.serverAssignor else { return false }
-        return configuration.assignor(for: self.members.values) != configuration.assignor(for: self.members(after: update))
+        return configuration.assignor(for: self.members.values)
+            != configuration.assignor(for: self.members(after: update))
     }
 
     /// The existing topics that a member subscribes to, in ascending order.

@@ -42,7 +42,8 @@ struct MembershipHandler: Sendable {
             case .answer: preconditionFailure("the response of the coordinator has another type")
             case .refused(let error):
                 // Kafka's consumer fails on COORDINATOR_LOAD_IN_PROGRESS here, but retries it when it joins.
-                waiting.respond(SyncGroupResponse(error: error == .coordinatorLoadInProgress ? .rebalanceInProgress : error))
+                waiting.respond(
+                    SyncGroupResponse(error: error == .coordinatorLoadInProgress ? .rebalanceInProgress : error))
             }
         }
     }

@@ -108,7 +108,9 @@ extension ConsumerMember {
         self.metadata.classicMemberMetadata = classic
         self.epoch = epoch
         self.previousEpoch = epoch
-        for entry in assignment.assignedPartitions { self.assigned.add(entry.partitions, of: entry.topic, epoch, image) }
+        for entry in assignment.assignedPartitions {
+            self.assigned.add(entry.partitions, of: entry.topic, epoch, image)
+        }
         // A cooperative member reads what it has reported until it gets an assignment that lacks it.
         for entry in subscription.ownedPartitions { self.revoking.add(entry.partitions, of: entry.topic, epoch, image) }
     }
@@ -116,7 +118,8 @@ extension ConsumerMember {
 
 extension OwnedPartitions {
     /// Adds those of the partitions that exist. Clients may have sent any numbers.
-    fileprivate mutating func add(_ indexes: [PartitionIndex], of name: String, _ epoch: Int32, _ image: MetadataImage) {
+    fileprivate mutating func add(_ indexes: [PartitionIndex], of name: String, _ epoch: Int32, _ image: MetadataImage)
+    {
         guard let topic = image.topic(named: name) else { return }
         for index in indexes where topic.contains(index) { self[topic.id][index] = epoch }
     }

@@ -80,7 +80,9 @@ package struct ChangingConsumer {
     /// Ends the program. Its next run has one of `styles`.
     ///
     /// - Returns: the request with which the program leaves, unless it crashes.
-    package mutating func restart(among styles: [Style] = Style.allCases, using random: inout SeededRandom) -> GroupRequest? {
+    package mutating func restart(among styles: [Style] = Style.allCases, using random: inout SeededRandom)
+        -> GroupRequest?
+    {
         // After a crash, a static member of the consumer protocol must wait until its old session has expired.
         let crashes = Bool.random(using: &random) && !(self.isStatic && self.style == .incremental)
         let farewell = crashes ? nil : self.farewell
