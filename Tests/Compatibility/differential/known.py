@@ -499,9 +499,7 @@ def overtaken_member(difference: Difference) -> bool:
     codes = difference.kafka + difference.apus
     if difference.step.api == "SyncGroup" and codes == [INCONSISTENT_GROUP_PROTOCOL, REBALANCE_IN_PROGRESS]:
         return has_both_protocols(difference) or any(step.api == "LeaveGroup" for step in difference.run.steps)
-    kafka, apus = difference.responses
-    is_classic = "is not a consumer group" in (kafka.get("ErrorMessage") or "")
-    return difference.step.api == "ConsumerGroupHeartbeat" and is_classic and errors(apus) == {UNKNOWN_MEMBER_ID}
+    return difference.step.api == "ConsumerGroupHeartbeat" and codes == [GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID]
 
 
 def added_partitions(run) -> set[tuple[str, str]]:

@@ -104,7 +104,7 @@ struct ConversionTests {
         return harness.join(Harness.joinRequest("g", instance: "x", protocols: ["range", "cooperative-sticky"]))
     }
 
-    @Test("A SyncGroup with the protocol that the classic group has selected is no fatal error after a conversion")
+    @Test("A SyncGroup with the protocol that the classic group has selected gets a retriable error after a conversion")
     func syncAfterUpgrade() throws {
         let harness = Harness()
         try harness.createTopics(["t": 4])
@@ -116,7 +116,7 @@ struct ConversionTests {
         #expect(synced?.errorCode == .rebalanceInProgress)
     }
 
-    @Test("A SyncGroup with the protocol that the consumer group has told is no fatal error after a conversion")
+    @Test("A SyncGroup with the protocol that the consumer group has told gets a retriable error after a conversion")
     func syncAfterDowngrade() throws {
         let harness = Harness()
         try harness.createTopics(["t": 4])
