@@ -24,7 +24,8 @@ extension ClassicGroup {
     func isAssignmentOutdated(in image: MetadataImage) -> Bool {
         guard self.subscribedTopics != nil else { return false }
         let hasLeftTopic = self.members.values.contains { member in
-            let topics = Set(member.metadata(for: self.protocolName).subscription?.topics ?? [])
+            guard let subscription = member.metadata(for: self.protocolName).subscription else { return false }
+            let topics = Set(subscription.topics)
             let entries = member.assignment.consumerAssignment?.assignedPartitions ?? []
             return entries.contains { !$0.partitions.isEmpty && !topics.contains($0.topic) }
         }

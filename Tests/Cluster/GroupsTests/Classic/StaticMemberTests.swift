@@ -153,6 +153,18 @@ struct StaticMemberTests {
         }
     }
 
+    @Test("A restarted member whose subscription lacks the later fields of its version starts no rebalance")
+    func shortSubscription() throws {
+        let harness = GroupHarness()
+        _ = try harness.staticPair()
+        var request = GroupHarness.joinRequest("g", instance: "y")
+        var bytes = request.protocols[0].metadata.withUnsafeBytes { [UInt8]($0) }
+        bytes[1] = 1
+        request.protocols[0].metadata = ByteSlice(bytes)
+        _ = harness.join(request)
+        #expect(try harness.state(of: "g") == "Stable")
+    }
+
     @Test("A restarted leader assigns the partitions that were added before its SyncGroup")
     func growthBeforeSync() throws {
         let harness = GroupHarness()
