@@ -216,6 +216,7 @@ extension ClassicGroup {
         self.members[member.id] = member
         if let instance = member.instanceID { self.instances[instance] = member.id }
         self.leader = undone.leader
+        self.subscribedTopics = self.readSubscriptions()
         if self.unsyncedMembers.remove(undone.newID) != nil { self.unsyncedMembers.insert(member.id) }
         self.refreshSession(of: member.id, &turn)
     }

@@ -80,6 +80,16 @@ struct StaticMemberTests {
         #expect(harness.synced(sync)?.assignment == ByteSlice([2]))
     }
 
+    @Test("If the new member id cannot be appended, the group keeps the old subscription")
+    func refusedSubscription() throws {
+        let harness = Harness()
+        _ = try harness.staticPair()
+        harness.appendError = .notEnoughReplicas
+        _ = harness.join(Harness.joinRequest("g", instance: "y", topics: ["t", "u"]))
+        try harness.createTopics(["t": 4, "u": 1])
+        #expect(harness.coordinator.positions(countMax: 10, in: harness.image).isEmpty)
+    }
+
     @Test("A second consumer with the same instance id fences the first one, which waits to join")
     func duplicateInstance() throws {
         let harness = Harness()
