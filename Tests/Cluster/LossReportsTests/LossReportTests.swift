@@ -198,6 +198,7 @@ struct LossReportTests {
         #expect(report.isOverrun(byCommit: 6, at: 1000))
         #expect(!report.isOverrun(byCommit: 5, at: 1000))
         #expect(!report.isOverrun(byCommit: 6, at: 1001))
+        #expect(!report.isOverrun(byCommit: 6, at: .none))
     }
 
     @Test("Messages survive their encoding, and every prefix and other version is refused")

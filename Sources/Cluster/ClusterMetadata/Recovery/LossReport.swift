@@ -172,8 +172,10 @@ package struct LossReport: Hashable, Sendable {
 
     /// Whether a group had read beyond the leader's log, and has not committed since. It skips new records at those
     /// offsets unless its consumers notice the truncation.
+    ///
+    /// - Parameter time: none if the group has never committed.
     package func isOverrun(byCommit offset: Offset, at time: Timestamp) -> Bool {
-        guard let end = self.firstReusedOffset else { return false }
+        guard let end = self.firstReusedOffset, time != .none else { return false }
         return offset > end && time <= self.time
     }
 
