@@ -104,7 +104,7 @@ extension Transaction {
         self.lastEpoch = value.lastProducerEpoch == .none ? self.recoveredLastEpoch : value.lastProducerEpoch
     }
 
-    /// The previous epoch, if the end of a transaction increased the epoch. Kafka 4.3 does not store it.
+    /// The previous epoch, if the end of a transaction increased the epoch. For the values of Kafka 4.3, which lack it.
     private var recoveredLastEpoch: ProducerEpoch {
         guard self.clientVersion >= 2 else { return .none }
         switch self.state {

@@ -10,7 +10,7 @@ import TableRows
 /// A row cannot be decoded again. So a schema counts as missing only in a registry that is newer than the record.
 final class TopicSchemas {
     var registry: Registry
-    /// Whether `registry` has all changes that were answered before the round has fixed its end offsets.
+    /// Whether `registry` has all changes that were answered before the round fixed its end offsets.
     var isCurrent = false
     /// Whether a mirror may still copy a schema that is missing.
     var awaitsCopies = false
