@@ -22,6 +22,8 @@ from tools import needs_kafka
 
 from differential.batches import START_TIME, built, summary
 
+NOT_ENOUGH_REPLICAS = 19
+
 # Only the timeout of a transaction may change a response during a run, and no request may create a topic by the way.
 PROPERTIES = """
 process.roles=broker,controller
@@ -225,7 +227,10 @@ class Side:
         response = {"Connection": "silent"}
         try:
             if connection.has_response(seconds):
-                response = self._symbolic("", connection.receive(), step.number)
+                response = connection.receive()
+                if step.api == "Produce":
+                    self._repeat_first_batches(step, connection, response)
+                response = self._symbolic("", response, step.number)
                 if step.api == "Fetch":
                     response["Responses"] = merged_topics(response["Responses"])
                 self._idle(step).append(connection)
@@ -234,6 +239,18 @@ class Side:
             response = {"Connection": "closed"}
         connection.socket.close()
         return response
+
+    def _repeat_first_batches(self, step, connection, response):
+        """Apus lets an unknown producer begin above sequence number 0 only with a retry. Puts its result into `response`."""
+        for topic, answers in zip(step.fields["TopicData"], response["Responses"]):
+            for data, answer in zip(topic["PartitionData"], answers["PartitionResponses"]):
+                if answer["ErrorCode"] != NOT_ENOUGH_REPLICAS:
+                    continue
+                _, _, sequence, is_transactional, *_ = data["Records"]
+                if sequence > 0 and not is_transactional:
+                    fields = self._real("", step.fields | {"TopicData": [topic | {"PartitionData": [data]}]})
+                    repeated = connection.ask(step.api, step.version, **fields)
+                    answer |= repeated["Responses"][0]["PartitionResponses"][0]
 
     def ask(self, api, version, **fields):
         step = Step(1, api, version, fields)

@@ -25,6 +25,8 @@ package struct AppendReply: Sendable {
     package var writes = PendingWrites()
     /// The disk has no room for records.
     var isDiskFull = false
+    /// The batch was refused once, because an earlier one of its producer may still arrive.
+    var mayOvertake = false
 
     /// The explanation of `error` for the client; nil if the code says everything.
     package var errorMessage: String? {
@@ -34,6 +36,8 @@ package struct AppendReply: Sendable {
                 + "apus.producers.per.partition.max or apus.producers.per.broker.max."
         case .kafkaStorageError where self.isDiskFull:
             "The broker's disk is nearly full. Delete topics, lower their retention, or enlarge the disk."
+        case .notEnoughReplicas where self.mayOvertake:
+            "The partition has no earlier batch of this producer. Send the unacknowledged batches again, in order."
         case .policyViolation:
             "The topic is a read-only mirror, or is becoming one in a failback or reversal. Write to its source, or "
                 + "make the mirror writable with 'apus mirror promote'."
@@ -121,6 +125,11 @@ extension Partition {
                 batch.header, requiredAcks: requiredAcks, coordinator: coordinator, writer: writer, time: time)
             reply.isDiskFull = reply.error == .kafkaStorageError && writer?.space.hasRoom(for: .records) == false
             guard reply.error == .noError else { return reply }
+            if state.mayOvertake(batch.header) {
+                state.expect(batch.header, time: time)
+                (reply.error, reply.mayOvertake) = (.notEnoughReplicas, true)
+                return reply
+            }
             let producerCount = state.log.trackedProducerCount
             let mayBeRepeated = state.mayHaveForgotten(batch.header, time: time)
             let mayHaveExpired = state.log.mayHaveExpired(producerOf: batch.header, now: time)

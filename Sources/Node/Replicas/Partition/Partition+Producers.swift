@@ -51,6 +51,14 @@ extension Partition.State {
         return self.log.producerStates[header.producerID] == nil
     }
 
+    /// Whether an earlier batch of an unknown producer may be in flight to a former leader. Its retry could never follow this one.
+    ///
+    /// Producers retry in order, so a batch that was refused once overtakes nothing. A transaction fails without all its batches.
+    func mayOvertake(_ header: RecordBatchHeader) -> Bool {
+        header.hasProducerID && !header.isTransactional && header.baseSequence.rawValue > 0
+            && !self.log.tracks(header.producerID)
+    }
+
     func expect(_ header: RecordBatchHeader, time: Timestamp) {
         guard self.hasRoom(forProducerOf: header) else { return }
         let count = self.log.trackedProducerCount

@@ -96,7 +96,20 @@ import Testing
         try #require(try self.node.createTopic("later") == .noError)
         self.pass(.seconds(1))
         found += try errors(1, 2, 3, 4, 5, to: "later")
-        #expect(found == [ErrorCode](repeating: unknown, count: 5) + [.noError], "at most five are in flight")
+        let expected = [ErrorCode](repeating: unknown, count: 5) + [.notEnoughReplicas]
+        #expect(found == expected, "at most five are in flight")
+        self.node.kill()
+    }
+
+    @Test("An unknown producer begins above sequence number 0 only with a retry, so its earlier batches come first")
+    func firstBatchElsewhere() throws {
+        let early = try self.send(7, 1)
+        #expect(early.errorCode == .notEnoughReplicas && early.errorMessage?.contains("no earlier batch") == true)
+        #expect(try self.send(7, 0).baseOffset == 0)
+        #expect(try self.send(7, 1).baseOffset == 1)
+        // This producer has expired, or has written to a deleted topic of the same name.
+        #expect(try self.send(8, 5).errorCode == .notEnoughReplicas)
+        #expect(try self.send(8, 5).baseOffset == 2)
         self.node.kill()
     }
 

@@ -131,6 +131,8 @@ struct FollowerTruncationTests {
             builder.append(timestamp: created, key: nil, value: ByteSlice([1]))
             let view = try RecordBatchView(at: try #require(try builder.finish(scratch: CompressionScratch())))
             let batch = LeaderBatch(header: view.header, records: view.records)
+            // As after the refusal that an unknown producer gets first.
+            partition.expect(batch.header, time: 1_001_000)
             let reply = partition.append(batch, requiredAcks: 1, waiter: nil, now: now, time: 1_001_000)
             #expect(reply.error == .noError)
             return reply.mayBeRepeated
