@@ -217,15 +217,23 @@ def test_a_change_of_log_levels_needs_alter_configs(cluster, admin):
 
 
 def test_the_offsets_of_a_replica_need_cluster_action(cluster, admin):
-    def is_denied(user, replica):
-        topics = [{"Name": "orders", "Partitions": [{"Timestamp": -1}]}]
-        [partition] = ask_as(cluster, user, "ListOffsets", 7, ReplicaId=replica, Topics=topics)["Topics"][0]["Partitions"]
-        return partition["ErrorCode"] == KafkaError.TOPIC_AUTHORIZATION_FAILED
+    def end(user, replica):
+        topics = [{"Name": "undecided", "Partitions": [{"Timestamp": -1}]}]
+        answer = ask_as(cluster, user, "ListOffsets", 7, ReplicaId=replica, IsolationLevel=1, Topics=topics)
+        [partition] = answer["Topics"][0]["Partitions"]
+        return partition["ErrorCode"], partition["Offset"]
 
-    add_user(cluster, admin, "viewer", AclOperation.DESCRIBE, "orders", ResourceType.TOPIC)
+    create_topic(admin, NewTopic("undecided", 1, replica_assignment=[[0]]))
+    add_user(cluster, admin, "viewer", AclOperation.DESCRIBE, "undecided", ResourceType.TOPIC)
     add_user(cluster, admin, "follower", AclOperation.CLUSTER_ACTION)
-    assert [is_denied("viewer", replica) for replica in (-1, -2, 1)] == [False, True, True]
-    assert [is_denied("follower", replica) for replica in (-1, -2, 1)] == [True, False, False]
+    producer = Producer(settings(cluster, "admin") | {"transactional.id": "undecided"})
+    producer.init_transactions(30)
+    producer.begin_transaction()
+    producer.produce("undecided", b"open")
+    assert producer.flush(30) == 0
+    assert [end("viewer", replica) for replica in (-1, -2, 0)] == [(0, 0)] * 3
+    assert [end("follower", replica) for replica in (-1, -2, 0)] == [(KafkaError.TOPIC_AUTHORIZATION_FAILED, -1), (0, 1), (0, 1)]
+    producer.abort_transaction(30)
 
 
 @needs_kafka

@@ -37,7 +37,14 @@ struct ListOffsetsHandler: Sendable {
     }
 
     func handle(_ request: Request) throws {
-        let message = try request.decode(ListOffsetsRequest.self)
+        var message = try request.decode(ListOffsetsRequest.self)
+        // A replica learns offsets of uncommitted records, so it needs the right of a follower's fetch. Other callers are
+        // answered as consumers, because some of those send the replica id 0, such as kafka-python 3.0.0.
+        if message.replicaId != .none,
+            !request.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe)
+        {
+            message.replicaId = .none
+        }
         var seen: Set<TopicPartition> = []
         var duplicates: Set<TopicPartition> = []
         for topic in message.topics {
@@ -51,7 +58,7 @@ struct ListOffsetsHandler: Sendable {
         response.topics = message.topics.map { topic in
             var answer = ListOffsetsResponse.ListOffsetsTopicResponse()
             answer.name = topic.name
-            if let denial = Self.denial(of: topic.name, to: message.replicaId, request) {
+            if message.replicaId == .none, let denial = request.denial(.topic, topic.name) {
                 answer.partitions = topic.partitions.map { Self.refusal(denial, $0) }
                 return answer
             }
@@ -73,12 +80,6 @@ struct ListOffsetsHandler: Sendable {
         }
         guard !searches.isEmpty else { return request.respond(response) }
         self.complete(response, to: request, by: searches, timeout: self.remoteTimeout(of: message))
-    }
-
-    /// A replica learns offsets of uncommitted records, so it needs the right of a follower's fetch.
-    private static func denial(of topic: String, to replica: NodeID, _ request: Request) -> ErrorCode? {
-        guard replica != .none else { return request.denial(.topic, topic) }
-        return request.clusterDenial() == nil ? nil : .topicAuthorizationFailed
     }
 
     /// A follower asks for the log start offset before it skips to it. Some clients send a replica id too, but no epoch.
