@@ -69,8 +69,8 @@ enum ACLRoutes {
         where type != known && type.lowercased() == known.lowercased() {
             throw .invalid("must begin with \(known):, in this spelling", field: "principal")
         }
-        if entry.host != AccessControlEntry.wildcard, HostAddress(String(entry.host.prefix { $0 != "/" })) == nil {
-            throw .invalid("must be * or a numeric address, because host names never match", field: "host")
+        if entry.host != AccessControlEntry.wildcard, AddressNetwork(entry.host) == nil {
+            throw .invalid("must be *, a numeric address or a network, because nothing else matches", field: "host")
         }
         let isWildcard = entry.patternType == .literal && entry.resourceName == AccessControlEntry.wildcard
         if entry.resourceType == .topic, !isWildcard, entry.resourceName.contains("*") {

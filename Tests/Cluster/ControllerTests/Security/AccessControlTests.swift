@@ -64,6 +64,18 @@ import Testing
         #expect(test.image.accessControl.entries.count == 2)
     }
 
+    @Test("An invalid network is refused")
+    func anInvalidNetworkIsRefused() throws {
+        var test = try TestController()
+        let creations = ["10.0.0.0/32", "10.0.0.0/33", "10.0.0/8", "::/0"].map { host in
+            var creation = Self.creation("orders", permission: 2)
+            creation.host = host
+            return creation
+        }
+        #expect(try Self.create(creations, in: &test) == [.noError, .invalidRequest, .invalidRequest, .noError])
+        #expect(test.image.accessControl.entries.count == 2)
+    }
+
     @Test("A code that is valid only in filters fails the request")
     func aCodeThatIsValidOnlyInFiltersFailsTheRequest() throws {
         for bad in [
