@@ -444,7 +444,7 @@ let targets: [Target] =
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
                     "RemoteTier", "Failover", "LossReports", "ClientTelemetry", "ColdReads", "NodeConfigs",
-                    "TableKeeping", "TableWriting",
+                    "TableKeeping", "TableWriting", "SASL", "Shares",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])

@@ -364,16 +364,18 @@ def command(path, body):
     return struct.pack(">hi", 0, len(payload)) + payload
 
 
-def test_the_private_api_is_only_for_brokers_except_for_kept_jobs(cluster):
+def test_the_private_api_is_only_for_brokers_except_for_kept_jobs_and_passwords(cluster):
     private, pulse = 16720, struct.pack(">hi", 1, 0)
     clients, brokers = cluster.port, cluster.port + 200
     assert [struct.pack(">hhh", private, 0, 0) in exchange(port, 18, 3, bytes([0, len(name) + 1]) + name + b"\x021\0")
             for port, name in [(brokers, b"apus"), (brokers, b"apache-kafka-java"), (clients, b"apus")]] == [True, False, True]
-    for other in (pulse, command(b"/passwords/compare", b"{}"), command(b"/apus/v1/read-only-topics", b"")):
+    for other in (pulse, command(b"/apus/v1/read-only-topics", b"")):
         assert exchange(clients, private, 0, other, "admin") == struct.pack(">hi", 35, 0)
     discard = json.dumps({"action": "discard", "group": "kept", "topic": "kept", "partition": 0, "from": 0, "to": 1}).encode()
-    assert [exchange(clients, private, 0, command(b"/apus/v1/kept-jobs", discard), user)[6:8] for user in ("alice", "admin")] == [
-        struct.pack(">h", 403), struct.pack(">h", 200)]
+    guess = json.dumps({"user": "alice", "mechanism": "SCRAM-SHA-256", "fingerprint": ""}).encode()
+    for served in (command(b"/apus/v1/kept-jobs", discard), command(b"/passwords/compare", guess)):
+        assert [exchange(clients, private, 0, served, user)[6:8] for user in ("alice", "admin")] == [
+            struct.pack(">h", 403), struct.pack(">h", 200)]
     assert exchange(brokers, private, 0, pulse, "alice") == struct.pack(">hi", 31, 0)
     assert exchange(brokers, private, 0, pulse, "admin")[:2] == bytes(2)
     assert exchange(brokers, private, 0, struct.pack(">hi", 999, 0), "admin") == struct.pack(">hi", 35, 0)

@@ -7,7 +7,9 @@ import ControllerRole
 import KafkaProtocol
 import Logins
 import Networking
+import SASL
 import Serving
+import Shares
 import Synchronization
 import Telemetry
 
@@ -46,7 +48,7 @@ final class NodeListeners: NodeComponent {
             let takesCalls =
                 isForNodes || node.configuration.inspection.isEnabled || hasRegistry
                 || node.configuration.mirrorDirectory != nil
-            let apis = node.components.apis(at: .broker).map { takesCalls ? $0 : $0.withoutCallsButKeptJobs }
+            let apis = node.components.apis(at: .broker).map { takesCalls ? $0 : $0.withEssentialCallsOnly }
             // The dispatcher opens envelopes.
             let table = Self.table(apis + (isForNodes ? [ServedAPI(.envelope, 0...0) { _ in }] : []))
             let metrics = RequestMetrics(registry: node.metrics, listener: name, keys: table.apis.map(\.key))
@@ -130,5 +132,20 @@ final class NodeListeners: NodeComponent {
 
     func abandon() {
         for listener in self.listeners { listener.abandon() }
+    }
+}
+
+extension ServedAPI {
+    /// This API for a client listener that takes no other private calls. On any cluster, kept jobs can stall a queue, and
+    /// setting a password again without a comparison ends the user's tokens.
+    fileprivate var withEssentialCallsOnly: ServedAPI {
+        guard self.key == .nodeCall else { return self }
+        return ServedAPI(self.key, self.versions) { request in
+            guard try request.decode(NodeCallRequest.self).kind == CommandRequest.kind,
+                [FailedJobs.commandPath, ScramKeys.comparisonPath].contains(
+                    try request.decode(CommandRequest.self).path)
+            else { return request.respond(NodeCallResponse(errorCode: .unsupportedVersion)) }
+            try self.handle(request)
+        }
     }
 }

@@ -4,7 +4,7 @@ import ClusterMetadata
 import Coordinators
 import KafkaPrimitives
 import KafkaProtocol
-package import Serving
+import Serving
 import Shares
 
 /// Lists, sends back or discards the kept jobs of one share partition, with the rights of the caller.
@@ -104,19 +104,5 @@ struct KeptJobsCommand: Sendable {
         response.status = status
         response.body = ByteSlice(Array(body.text.utf8))
         return response
-    }
-}
-
-extension ServedAPI {
-    /// This API for a client listener that takes no other private calls. Kept jobs can stall a queue on any cluster, so
-    /// their command is served everywhere.
-    package var withoutCallsButKeptJobs: ServedAPI {
-        guard self.key == .nodeCall else { return self }
-        return ServedAPI(self.key, self.versions) { request in
-            guard try request.decode(NodeCallRequest.self).kind == CommandRequest.kind,
-                try request.decode(CommandRequest.self).path == FailedJobs.commandPath
-            else { return request.respond(NodeCallResponse(errorCode: .unsupportedVersion)) }
-            try self.handle(request)
-        }
     }
 }
