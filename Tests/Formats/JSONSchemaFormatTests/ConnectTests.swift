@@ -22,6 +22,23 @@ struct ConnectTests {
         return String(decoding: writer.bytes, as: UTF8.self)
     }
 
+    @Test("Another scale is incompatible, also in a branch")
+    func anotherScale() throws {
+        let cause = "the reader has another scale, time unit or logical type than the writer"
+        let changed = Self.decimal.replacing("'2'", with: "'3'")
+        #expect(try schema(changed).conflicts(reading: schema(Self.decimal)) == ["#: \(cause)"])
+        let reasons = try schema(Self.sale.replacing(Self.decimal, with: changed)).conflicts(reading: schema(Self.sale))
+        #expect(reasons.contains("#/properties/total/oneOf/1: \(cause)"))
+    }
+
+    @Test(
+        "Another unit is incompatible, but another zone or no logical type is not",
+        arguments: [("io.debezium.time.MicroTimestamp", 1), ("io.debezium.time.Timestamp", 0), ("Time", 0)])
+    func anotherUnit(title: String, conflictCount: Int) throws {
+        let old = try schema("{'type':'integer','title':'org.apache.kafka.connect.data.Timestamp'}")
+        #expect(try schema("{'type':'integer','title':'\(title)'}").conflicts(reading: old).count == conflictCount)
+    }
+
     @Test(
         "The readable style shows what a value means, and the standard style what is stored",
         arguments: [

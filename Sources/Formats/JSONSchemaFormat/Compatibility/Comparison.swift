@@ -96,6 +96,9 @@ final class Comparison {
         if let step { self.path.append(step) }
         defer { if step != nil { self.path.removeLast() } }
         let pair = Pair(reader: try reader.resolved(&self.budget), writer: try writer.resolved(&self.budget))
+        if pair.reader.schema.misreads(pair.writer.schema) {
+            return self.report("the reader has another scale, time unit or logical type than the writer")
+        }
         if pair.reader.parts.isEmpty || pair.writer.schema.isFalse || pair.reader == pair.writer { return }
         if pair.reader.schema.isFalse { return self.report("the writer allows a value here, but the reader does not") }
         if try self.isKnown(pair) { return }

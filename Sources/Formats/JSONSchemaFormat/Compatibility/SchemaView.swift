@@ -59,7 +59,8 @@ struct SchemaView: Hashable {
     }
 }
 
-/// Decides whether schemas have the same rules, also behind their references. Annotations do not count.
+/// Decides whether schemas have the same rules, also behind their references. Annotations do not count, except that
+/// neither may misread the other.
 struct SchemaEquality {
     private var known: [Pair: Bool] = [:]
 
@@ -90,7 +91,8 @@ struct SchemaEquality {
             let pair = Pair(left: left, right: right)
             if left == right || self.known[pair] == true || !seen.insert(pair).inserted { continue }
             try budget.spend(min(left.steps, right.steps) - 1)
-            guard left.rules == right.rules, left.references.count == right.references.count else { return false }
+            guard left.rules == right.rules, left.references.count == right.references.count, !left.misreads(right)
+            else { return false }
             pending += zip(left.children + left.references, right.children + right.references).map(Pair.init)
         }
         for pair in seen { self.known[pair] = true }

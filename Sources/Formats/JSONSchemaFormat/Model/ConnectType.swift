@@ -2,7 +2,7 @@ import ApusCore
 import SchemaLanguage
 
 /// A logical type of Kafka Connect or Debezium. Connect's converter writes the name of the type as the `title` of a schema.
-enum ConnectType: Sendable {
+enum ConnectType: Equatable, Sendable {
     /// The unscaled bytes in Base64.
     case decimal(scale: Int)
     /// An object with the `scale`, and with the unscaled bytes in Base64 as its `value`.
@@ -36,6 +36,11 @@ enum ConnectType: Sendable {
         }
     }
 
+    /// The type without its time zone, which does not change what a value counts.
+    fileprivate var withoutZone: ConnectType {
+        if case .instant(let unit) = self { .localInstant(unit) } else { self }
+    }
+
     /// Calls `body` with the meaning of a JSON value. Returns nil if the value does not have the form of this type.
     func withValue<Outcome>(of json: [UInt8], _ body: (LogicalValue) -> Outcome) -> Outcome? {
         guard json.count <= Self.valueBytesMax,
@@ -58,5 +63,13 @@ enum ConnectType: Sendable {
     {
         guard let text = unscaled.string, let bytes = Base64.decode(text.utf8), !bytes.isEmpty else { return nil }
         return bytes.withUnsafeBytes { body(.decimal($0, scale: scale)) }
+    }
+}
+
+extension Subschema {
+    /// Whether both have a `ConnectType`, but with another scale, unit or meaning. Readers convert no values.
+    func misreads(_ writer: Subschema) -> Bool {
+        guard let read = self.connectType, let written = writer.connectType else { return false }
+        return read.withoutZone != written.withoutZone
     }
 }
