@@ -3,6 +3,9 @@ import ClusterMetadata
 import KafkaPrimitives
 import KafkaStoredMessages
 
+/// Every change of a member works on all topic names of its group, and clients can invent them.
+let subscribedNamesMax = 50_000
+
 // The leader of a classic group assigns. The coordinator only checks the result where the leader cannot.
 extension ClassicGroup {
     /// The subscribed partitions that the last assignment gives to no member; empty unless all can be decoded.
@@ -45,7 +48,7 @@ extension MetadataImage {
 extension ByteSlice {
     /// The subscription in a member's metadata; nil if the metadata has another format.
     var subscription: ConsumerProtocolSubscription? {
-        var reader = ByteReader(untrusted: self, elementsMax: 2 * SubscriptionCounts.namesMax)
+        var reader = ByteReader(untrusted: self, elementsMax: 2 * subscribedNamesMax)
         do throws(DecodeError) {
             let version = try reader.readInt16()
             guard version >= 0 else { return nil }

@@ -56,9 +56,10 @@ struct BearerConfiguration {
         let mechanism = Mechanism.oauthBearer.rawValue
         guard configuration.mechanismValue(Self.handlerKey, listener: listener, mechanism: mechanism) == Self.signed
         else { return }
-        for claim in ["issuer", "audience"] {
-            let expected = "sasl.oauthbearer.expected.\(claim)"
-            let waiver = "sasl.oauthbearer.allow.unverified.\(claim)"
+        for (claim, expected, waiver) in [
+            ("issuer", "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.allow.unverified.issuer"),
+            ("audience", "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.allow.unverified.audience"),
+        ] {
             guard ConfigValue.entries(configuration.value(expected, listener: listener, mechanism: mechanism)).isEmpty,
                 configuration.value(waiver, listener: listener, mechanism: mechanism)?.lowercased() != "true"
             else { continue }

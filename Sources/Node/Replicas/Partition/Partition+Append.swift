@@ -124,12 +124,11 @@ extension Partition {
             reply.error = state.admit(
                 batch.header, requiredAcks: requiredAcks, coordinator: coordinator, writer: writer, time: time)
             reply.isDiskFull = reply.error == .kafkaStorageError && writer?.space.hasRoom(for: .records) == false
-            guard reply.error == .noError else { return reply }
-            if state.mayOvertake(batch.header) {
+            if reply.error == .noError, state.mayOvertake(batch.header) {
                 state.expect(batch.header, time: time)
                 (reply.error, reply.mayOvertake) = (.notEnoughReplicas, true)
-                return reply
             }
+            guard reply.error == .noError else { return reply }
             let producerCount = state.log.trackedProducerCount
             let mayBeRepeated = state.mayHaveForgotten(batch.header, time: time)
             let mayHaveExpired = state.log.mayHaveExpired(producerOf: batch.header, now: time)

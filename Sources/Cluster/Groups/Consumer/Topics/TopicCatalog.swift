@@ -70,19 +70,17 @@ struct SubscriptionCounts: Equatable, Sendable {
     /// The number of members by regular expression.
     private(set) var patterns: [String: Int] = [:]
 
-    /// Every change of a member works on all names of its group, and clients can invent them.
-    static let namesMax = 50_000
     /// Each regular expression is stored with all topics that it matches.
     private static let patternsMax = 100
 
     /// Throws if the subscriptions have grown beyond their limits.
     func checkGrowth(from old: SubscriptionCounts) throws(GroupRefusal) {
-        guard self.names.count <= max(Self.namesMax, old.names.count),
+        guard self.names.count <= max(subscribedNamesMax, old.names.count),
             self.patterns.count <= max(Self.patternsMax, old.patterns.count)
         else {
             throw GroupRefusal(
                 .invalidRequest,
-                "A group may subscribe to \(Self.namesMax) topic names and \(Self.patternsMax) regular expressions at most."
+                "A group may subscribe to \(subscribedNamesMax) topic names and \(Self.patternsMax) regular expressions at most."
             )
         }
     }
