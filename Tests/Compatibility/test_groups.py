@@ -176,6 +176,23 @@ def test_a_static_member_restarts_without_a_rebalance(cluster):
         consumer.close()
 
 
+def test_static_members_share_a_topic_that_a_rolling_restart_adds(cluster):
+    old, new, group = new_topic(cluster, 2), new_topic(cluster, 2), f"g-{uuid.uuid4().hex[:8]}"
+
+    def start(name, topics):
+        consumer = make_consumer(cluster, group, **{"group.instance.id": name, "heartbeat.interval.ms": 500})
+        consumer.subscribe(topics)
+        return consumer
+
+    consumers = [start("a", [old, new]), start("b", [old])]
+    poll_until(consumers, lambda: list(map(len, map(numbers, consumers))) == [3, 1], 30, "one reads the new topic")
+    consumers[1].close()
+    consumers[1] = start("b", [old, new])
+    poll_until(consumers, lambda: list(map(len, map(numbers, consumers))) == [2, 2], 10, "both read the new topic")
+    for consumer in consumers:
+        consumer.close()
+
+
 def test_versions_of_clients_before_0_9(cluster):
     """Versions that Kafka 4 has removed: OffsetCommit 0 and 1, and OffsetFetch 0."""
     topic, group = new_topic(cluster), f"g-{uuid.uuid4().hex[:8]}"

@@ -34,6 +34,14 @@ extension ClassicGroup {
         }
         return hasLeftTopic || !self.unassignedPartitions(in: image).isEmpty
     }
+
+    /// Whether a restarted static member subscribes to other topics than its predecessor.
+    func hasOtherTopics(_ memberID: String, than former: ClassicMember) -> Bool {
+        let topics = { (member: ClassicMember?) in
+            member?.metadata(for: self.protocolName).subscription(versionMax: 0).map { Set($0.topics) }
+        }
+        return self.protocolType == Self.consumerProtocolType && topics(self.members[memberID]) != topics(former)
+    }
 }
 
 extension MetadataImage {
@@ -48,13 +56,16 @@ extension MetadataImage {
 extension ByteSlice {
     /// The subscription in a member's metadata; nil if the metadata has another format.
     var subscription: ConsumerProtocolSubscription? {
+        self.subscription(versionMax: ConsumerProtocolSubscription.validVersions.upperBound)
+    }
+
+    fileprivate func subscription(versionMax: Int16) -> ConsumerProtocolSubscription? {
         var reader = ByteReader(untrusted: self, elementsMax: 2 * subscribedNamesMax)
         do throws(DecodeError) {
             let version = try reader.readInt16()
             guard version >= 0 else { return nil }
             // Later versions add fields at the end.
-            return try ConsumerProtocolSubscription(
-                from: &reader, version: min(version, ConsumerProtocolSubscription.validVersions.upperBound))
+            return try ConsumerProtocolSubscription(from: &reader, version: min(version, versionMax))
         } catch {
             // Clients may send arbitrary metadata.
             return nil

@@ -168,10 +168,11 @@ extension ClassicGroup {
         if leader == oldID { self.leader = newID }
         self.update(newID, join, &turn)
         self.refreshSession(of: newID, &turn)
-        if self.phase == .stable { self.subscribedTopics = self.readSubscriptions() }
         switch self.phase {
+        case .stable where self.hasOtherTopics(newID, than: oldMember):
+            self.rebalance(.subscriptionChanged, "Static member \(newID) has other topics; \(join.reason)", &turn)
         case .stable where self.isAssignmentOutdated(in: join.image):
-            // The member has other topics now, or has stopped before it could ask for the next rebalance.
+            // The member has stopped before it could ask for the next rebalance.
             self.rebalance(.subscriptionChanged, "Static member \(newID) finds an outdated assignment", &turn)
         case .stable where self.chooseProtocol() == self.protocolName:
             self.answerReplacement(newID, formerLeader: leader, join, &turn)
@@ -216,7 +217,6 @@ extension ClassicGroup {
         self.members[member.id] = member
         if let instance = member.instanceID { self.instances[instance] = member.id }
         self.leader = undone.leader
-        self.subscribedTopics = self.readSubscriptions()
         if self.unsyncedMembers.remove(undone.newID) != nil { self.unsyncedMembers.insert(member.id) }
         self.refreshSession(of: member.id, &turn)
     }

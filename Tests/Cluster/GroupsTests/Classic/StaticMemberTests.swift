@@ -80,16 +80,6 @@ struct StaticMemberTests {
         #expect(harness.synced(sync)?.assignment == ByteSlice([2]))
     }
 
-    @Test("If the new member id cannot be appended, the group keeps the old subscription")
-    func refusedSubscription() throws {
-        let harness = Harness()
-        _ = try harness.staticPair()
-        harness.appendError = .notEnoughReplicas
-        _ = harness.join(Harness.joinRequest("g", instance: "y", topics: ["t", "u"]))
-        try harness.createTopics(["t": 4, "u": 1])
-        #expect(harness.coordinator.positions(countMax: 10, in: harness.image).isEmpty)
-    }
-
     @Test("A second consumer with the same instance id fences the first one, which waits to join")
     func duplicateInstance() throws {
         let harness = Harness()
@@ -161,6 +151,21 @@ struct StaticMemberTests {
             _ = harness.join(GroupHarness.joinRequest("g", instance: "y", topics: topics))
             #expect(try harness.state(of: "g") == state)
         }
+    }
+
+    @Test("A restarted member starts a rebalance if it has a further topic, even if others read all of that topic")
+    func furtherTopic() throws {
+        let harness = GroupHarness()
+        let calls = [("x", ["t"]), ("y", [])].map {
+            harness.join(GroupHarness.joinRequest("g", instance: $0, topics: $1))
+        }
+        try harness.createTopics(["t": 2])
+        harness.advance(.seconds(6))
+        let leader = try #require(harness.joined(calls[0])).memberId
+        harness.assign([leader: [0, 1]], as: leader, generation: 1)
+        #expect(try harness.state(of: "g") == "Stable")
+        _ = harness.join(GroupHarness.joinRequest("g", instance: "y", topics: ["t"]))
+        #expect(try harness.state(of: "g") == "PreparingRebalance")
     }
 
     @Test("A restarted member whose subscription lacks the later fields of its version starts no rebalance")
