@@ -12,7 +12,7 @@ import uuid
 
 import pytest
 from confluent_kafka import ConsumerGroupTopicPartitions, KafkaError, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 from kafka.protocol.consumer import JoinGroupRequest, OffsetCommitRequest, OffsetFetchRequest, SyncGroupRequest
 
 from cluster import create_topic, kafka_tool, paused, wait_until
@@ -189,6 +189,19 @@ def test_static_members_share_a_topic_that_a_rolling_restart_adds(cluster):
     consumers[1].close()
     consumers[1] = start("b", [old, new])
     poll_until(consumers, lambda: list(map(len, map(numbers, consumers))) == [2, 2], 10, "both read the new topic")
+    for consumer in consumers:
+        consumer.close()
+
+
+def test_added_partitions_are_assigned_although_the_leader_reads_another_topic(cluster, admin):
+    topics, group = [new_topic(cluster, 1) for _ in range(2)], f"g-{uuid.uuid4().hex[:8]}"
+    consumers = []
+    for topic in topics:
+        consumers.append(make_consumer(cluster, group, **{"topic.metadata.refresh.interval.ms": 500}))
+        consumers[-1].subscribe([topic])
+        poll_until(consumers, lambda: all(map(numbers, consumers)), 30, "each member has its topic")
+    admin.create_partitions([NewPartitions(topics[1], 3)])[topics[1]].result(20)
+    poll_until(consumers, lambda: numbers(consumers[1]) == [0, 1, 2], 10, "the follower has the added partitions")
     for consumer in consumers:
         consumer.close()
 

@@ -487,11 +487,11 @@ def static_member_again(difference: Difference) -> bool:
 
 
 @known(ends_run=True)
-def outdated_static_assignment(difference: Difference) -> bool:
+def outdated_assignment(difference: Difference) -> bool:
     last = difference.run.steps[-1]
-    is_restart = last.api == "JoinGroup" and last.fields.get("GroupInstanceId") and not last.fields["MemberId"]
+    is_known = last.api == "JoinGroup" and (last.fields.get("GroupInstanceId") or last.fields["MemberId"])
     is_rebalancing = described_state(difference, 0) == "Stable" and described_state(difference, 1) in ("PreparingRebalance", "CompletingRebalance")
-    return difference.step.api == "DescribeGroups" and is_rebalancing and bool(is_restart or last.api == "SyncGroup")
+    return difference.step.api == "DescribeGroups" and is_rebalancing and bool(is_known or last.api == "SyncGroup")
 
 
 @known()

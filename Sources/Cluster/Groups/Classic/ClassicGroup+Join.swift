@@ -127,6 +127,9 @@ extension ClassicGroup {
         case .stable where self.leader == memberID:
             // The leader rejoins if something else than its metadata changed, such as the number of partitions.
             (cause, reason) = (.leaderRejoined, "Leader \(memberID) re-joining group during \(self.phase.name)")
+        case .stable where member.supports(join.request) && self.isAssignmentOutdated(in: join.image):
+            // The leader may watch only the topics that it subscribes to.
+            (cause, reason) = (.topicsChanged, "Member \(memberID) finds an outdated assignment")
         case .completingRebalance, .stable:
             guard member.supports(join.request) else {
                 cause = .subscriptionChanged

@@ -232,4 +232,15 @@ struct JoinAndSyncTests {
         let calls = members.map { harness.join(GroupHarness.joinRequest("g", member: $0)) }
         #expect(calls.map { harness.joined($0)?.errorCode } == [.noError, .groupMaxSizeReached])
     }
+
+    @Test("A follower that joins again with the same metadata starts a rebalance only if its topic has grown")
+    func followerFindsGrowth() throws {
+        for (partitionCount, state) in [(4, "Stable"), (5, "PreparingRebalance")] {
+            let harness = GroupHarness()
+            let (_, follower) = try harness.staticPair()
+            try harness.createTopics(["t": partitionCount])
+            _ = harness.rejoin(follower, instance: "y", owned: [])
+            #expect(try harness.state(of: "g") == state)
+        }
+    }
 }
