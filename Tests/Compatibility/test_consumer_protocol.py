@@ -152,18 +152,22 @@ def test_members_go_on_when_their_coordinator_is_killed(cluster):
 
 def test_a_group_changes_its_protocol_while_it_runs(cluster):
     topic, group = new_topic(cluster), f"c-{uuid.uuid4().hex[:8]}"
-    classic = Consumer({"bootstrap.servers": cluster.plain, "group.id": group, "session.timeout.ms": 10_000,
-                        "heartbeat.interval.ms": 500, "partition.assignment.strategy": "cooperative-sticky"})
-    classic.subscribe([topic])
-    poll_until([classic], lambda: numbers(classic) == [0, 1, 2], 30, "the classic consumer has all partitions")
-    modern = make_consumer(cluster, group)
-    modern.subscribe([topic])
-    both = [classic, modern]
-    poll_until(both, lambda: all(map(numbers, both)) and sorted(sum(map(numbers, both), [])) == [0, 1, 2], 30,
-               "both have partitions")
-    modern.close()
-    poll_until([classic], lambda: numbers(classic) == [0, 1, 2], 30, "the classic consumer has all partitions again")
-    classic.close()
+    classic = {"group.protocol": "classic", "session.timeout.ms": 10_000, "heartbeat.interval.ms": 500,
+               "partition.assignment.strategy": "cooperative-sticky"}
+    members = []
+
+    def is_shared():
+        return all(map(numbers, members)) and sorted(sum(map(numbers, members), [])) == [0, 1, 2]
+
+    # From the second generation on, librdkafka's assignments have user data.
+    for settings in classic, classic, {}:
+        members.append(make_consumer(cluster, group, **settings))
+        members[-1].subscribe([topic])
+        poll_until(members, is_shared, 30, f"{len(members)} members share the partitions")
+    members.pop().close()
+    poll_until(members, is_shared, 30, "the classic consumers have all partitions again")
+    for member in members:
+        member.close()
 
 
 def test_the_groups_command_knows_them(cluster, apus):

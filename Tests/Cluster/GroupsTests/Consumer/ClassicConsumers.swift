@@ -8,8 +8,9 @@ import Testing
 
 // Members of the group `g` that read the topic `t` with the classic protocol.
 extension GroupHarness {
-    static func assignment(_ partitions: [Int32]) -> ByteSlice {
+    static func assignment(_ partitions: [Int32], userData: ByteSlice? = nil) -> ByteSlice {
         var assignment = ConsumerProtocolAssignment()
+        assignment.userData = userData
         if !partitions.isEmpty {
             var entry = ConsumerProtocolAssignment.TopicPartition()
             entry.topic = "t"
@@ -52,7 +53,7 @@ extension GroupHarness {
         return (ids[0], ids[1])
     }
 
-    func assign(_ partitions: [String: [Int32]], as leader: String, generation: Int32) {
+    func assign(_ partitions: [String: [Int32]], as leader: String, generation: Int32, userData: ByteSlice? = nil) {
         var request = SyncGroupRequest()
         request.groupId = "g"
         request.memberId = leader
@@ -60,7 +61,7 @@ extension GroupHarness {
         request.assignments = partitions.map { member, partitions in
             var entry = SyncGroupRequest.SyncGroupRequestAssignment()
             entry.memberId = member
-            entry.assignment = Self.assignment(partitions)
+            entry.assignment = Self.assignment(partitions, userData: userData)
             return entry
         }
         #expect(self.synced(self.send(.sync(request)))?.errorCode == .noError)

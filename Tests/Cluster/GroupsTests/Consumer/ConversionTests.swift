@@ -136,4 +136,17 @@ struct ConversionTests {
         harness.advance(.seconds(46))
         #expect(try harness.beat("c", epoch: 2).errorCode == .unknownMemberID)
     }
+
+    @Test(
+        "User data in an assignment prevents the conversion, unless a sticky assignor has written it",
+        arguments: [("cooperative-sticky", ErrorCode.noError), ("sticky", .noError), ("custom", .groupIDNotFound)])
+    func userData(assignor: String, error: ErrorCode) throws {
+        let harness = Harness()
+        try harness.createTopics(["t": 2])
+        let call = harness.join(Harness.joinRequest("g", instance: "x", protocols: [assignor]))
+        harness.advance(.seconds(6))
+        let leader = try #require(harness.joined(call)).memberId
+        harness.assign([leader: [0, 1]], as: leader, generation: 1, userData: ByteSlice([1]))
+        #expect(try harness.beat(Harness.joinRequest(consumer: "c")).errorCode == error)
+    }
 }

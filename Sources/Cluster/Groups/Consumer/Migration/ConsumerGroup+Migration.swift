@@ -11,7 +11,7 @@ extension ConsumerGroup {
     /// Converts a classic group with members. Members keep their partitions, and the generation becomes their epoch.
     /// The group is one epoch ahead of them unless the last assignment is final and complete.
     ///
-    /// - Throws: GROUP_ID_NOT_FOUND if the members do not use the consumer protocol type, or if their assignor stores
+    /// - Throws: GROUP_ID_NOT_FOUND if the members do not use the consumer protocol type, or if a custom assignor stores
     ///   user data that would be lost.
     init(_ classic: ClassicGroup, _ topics: inout TopicCatalog, _ turn: inout Turn) throws(GroupRefusal) {
         self.init(classic.id)
@@ -88,8 +88,10 @@ extension ConsumerMember {
     ) throws(GroupRefusal) {
         self.init(id: member.id)
         let own = member.protocols.first { $0.name == group.protocolName } ?? member.protocols.first
+        // The user data of these assignors only repeats what the member has owned.
+        let isSticky = group.protocolName == "sticky" || group.protocolName == "cooperative-sticky"
         guard let subscription = own?.metadata.subscription, let assignment = member.assignment.consumerAssignment,
-            assignment.userData?.isEmpty ?? true
+            isSticky || assignment.userData?.isEmpty != false
         else {
             throw GroupRefusal(
                 .groupIDNotFound,
