@@ -40,6 +40,21 @@ def test_commit_and_abort(cluster):
     assert read_texts(cluster, topic, "read_uncommitted") == {0: ["0", "1", "2", "3"], 1: ["0", "1", "2", "3"]}
 
 
+def test_a_producer_aborts_right_after_a_commit(cluster):
+    """The abort often follows an addition that was refused because the markers of the commit were not written yet."""
+    topic = new_topic(cluster, 1)
+    producer = make_producer(cluster, f"{topic}-a")
+    for round in range(20):
+        producer.begin_transaction()
+        producer.produce(topic, "kept")
+        producer.commit_transaction(60)
+        producer.begin_transaction()
+        producer.produce(topic, "aborted")
+        producer.flush(round / 2000)
+        producer.abort_transaction(60)
+    wait_until(lambda: read_texts(cluster, topic, partitions=1) == {0: ["kept"] * 20}, 20, "only the commits are seen")
+
+
 def test_a_producer_aborts_and_goes_on_after_one_of_its_topics_was_deleted(cluster, admin):
     kept, deleted = new_topic(cluster, 1), new_topic(cluster, 1)
     producer = make_producer(cluster, f"{kept}-a")

@@ -55,7 +55,11 @@ extension TransactionCoordinator {
         case .completeCommit where request.isCommit, .completeAbort where !request.isCommit:
             return Self.answer(call, .producer(known.producer))
         case .empty, .completeCommit, .completeAbort:
-            return Self.answer(call, .refused(.invalidTxnState))
+            // Clients also abort a transaction whose first addition was refused. Any other abort after a commit fails,
+            // because it may mean the committed transaction.
+            let isNext = known.state == .empty || self.entries[request.transactionalID]?.hasBegunNext == true
+            return Self.answer(
+                call, isNext && !request.isCommit ? .producer(known.producer) : .refused(.invalidTxnState))
         }
     }
 

@@ -40,6 +40,9 @@ extension TransactionCoordinator {
             }
             let refusal = Self.refusal(of: addition, known)
             codes.append(Array(repeating: refusal, count: addition.partitions.count))
+            if known?.state == .prepareCommit, known?.producer == addition.producer {
+                self.entries[addition.transactionalID]?.hasBegunNext = true
+            }
             guard refusal == .noError, let known else { continue }
             if known.state == .ongoing, addition.partitions.allSatisfy(known.includes) { continue }
             let next = known.adding(addition.partitions, clientVersion: addition.clientVersion, at: context.time)

@@ -36,6 +36,9 @@ package struct TransactionCoordinator: CoordinatorMachine {
         var hasDeadline = false
         /// Whether the open transaction has timed out, and its abort waits for a new producer id.
         var isTimedOut = false
+        /// Whether the producer has tried to begin its next transaction while the markers of its commit were written.
+        /// Volatile.
+        var hasBegunNext = false
     }
 
     package var policy: TransactionPolicy
@@ -248,6 +251,7 @@ extension TransactionCoordinator.Entry {
         self.transaction = transaction
         guard let previous else { return }
         self.isTimedOut = previous.isTimedOut && transaction.state == .ongoing
+        self.hasBegunNext = previous.hasBegunNext && transaction.state == .completeCommit
         // With a shorter timeout, the old deadline may be too late.
         guard transaction.timeoutMilliseconds >= previous.transaction.timeoutMilliseconds else { return }
         self.timeout = previous.timeout

@@ -58,6 +58,30 @@ struct TransactionEndTests {
         #expect(coordinator.end("t", .of(1001, 0), isCommit: false, version: 0) == .refused(.invalidTxnState))
     }
 
+    @Test("An older client can abort a transaction that it has begun while the markers of its commit were written")
+    func abortAfterRefusedAddition() {
+        var coordinator = self.coordinator(version: 0)
+        _ = coordinator.end("t", .of(1001, 0), isCommit: true, version: 0)
+        #expect(coordinator.add("t", .of(1001, 0), .a0, version: 0) == .partitions([[.concurrentTransactions]]))
+        coordinator.answerMarkers()
+        #expect(coordinator.end("t", .of(1001, 0), isCommit: false, version: 0) == .producer(.of(1001, 0)))
+        #expect(coordinator.log.last?.transaction?.state == .completeCommit)
+        // Neither that addition nor one of another epoch counts for the next commit.
+        _ = coordinator.add("t", .of(1001, 0), .a0, version: 0)
+        _ = coordinator.end("t", .of(1001, 0), isCommit: true, version: 0)
+        _ = coordinator.add("t", .of(1001, 7), .a0, version: 0)
+        coordinator.answerMarkers()
+        #expect(coordinator.end("t", .of(1001, 0), isCommit: false, version: 0) == .refused(.invalidTxnState))
+    }
+
+    @Test("An older client can abort its first transaction although it has no partitions")
+    func abortOfNothing() {
+        var coordinator = Coordinator()
+        _ = coordinator.initialize("t")
+        #expect(coordinator.end("t", .of(1001, 0), isCommit: false, version: 0) == .producer(.of(1001, 0)))
+        #expect(coordinator.log.map(\.transaction?.state) == [.empty])
+    }
+
     @Test("While markers are written, older clients are checked for their producer id and epoch first")
     func endTwice() {
         var coordinator = self.coordinator(version: 0)

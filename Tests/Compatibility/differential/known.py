@@ -230,6 +230,17 @@ def empty_commit(difference):
 
 
 @known()
+def empty_abort(difference):
+    step = difference.step
+    if step.api != "EndTxn" or step.version >= 5 or step.fields.get("Committed"):
+        return False
+    earlier = [one.api for one, kafka, _ in difference.run.ended
+               if one.api in ("InitProducerId", "EndTxn") and kafka.get("ErrorCode") == 0
+               and one.fields.get("TransactionalId") == step.fields["TransactionalId"]]
+    return earlier[-1:] != ["EndTxn"] and difference.kafka + difference.apus == [INVALID_TXN_STATE, 0]
+
+
+@known()
 def commit_after_abort(difference):
     return commit_errors(difference) == (INVALID_TXN_STATE, PRODUCER_FENCED)
 
