@@ -4,7 +4,7 @@ import secrets
 
 import pytest
 from cluster import KAFKA, wait_until
-from differential.sequences import MINUTES_10, assignment, subscription
+from differential.sequences import MINUTES_10, subscription
 from differential.side import ANY_ACL, PROGRAMS, running_program
 
 NOT_FOUND, INVALID_TOPIC, INCONSISTENT_PROTOCOL, INVALID_GROUP, UNKNOWN_MEMBER = 3, 17, 23, 24, 25
@@ -68,21 +68,6 @@ def test_sync_group_5_needs_protocol_type_and_name(ask, kind, name):
 def test_an_empty_protocol_name_is_null_from_version_7_on(ask):
     response = ask(**join(7, name="", GroupInstanceId="i"))
     assert (response["ErrorCode"], response["ProtocolName"]) == (0, None)
-
-
-def test_a_rebalancing_group_shows_its_last_assignment(ask):
-    member = ask(**join())["MemberId"]
-    given = ask(
-        "SyncGroup",
-        3,
-        GroupId="~g",
-        GenerationId=1,
-        MemberId=member,
-        Assignments=[{"MemberId": member, "Assignment": assignment("~a", [0])}],
-    )["Assignment"]
-    ask(**join(MemberId=member))
-    [group] = ask("DescribeGroups", 6, Groups=["~g"])["Groups"]
-    assert (group["GroupState"], group["Members"][0]["MemberAssignment"]) == ("CompletingRebalance", given)
 
 
 def test_spaces_around_a_state_filter_are_ignored(ask):

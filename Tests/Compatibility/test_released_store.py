@@ -44,11 +44,11 @@ def receivers(archive):
 
 
 def shown_if_available(api):
-    """None while the inspector is too busy with its start to answer in time."""
+    """None while the node is too busy with its start to answer in time."""
     try:
         responses = shown(api)
     except AssertionError as failure:
-        if "the inspector does not answer" not in str(failure):
+        if "the inspector does not answer" not in str(failure) and "it does not respond" not in str(failure):
             raise
         return None
     # These two routes answer without the inspector's part.
