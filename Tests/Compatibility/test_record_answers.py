@@ -201,6 +201,8 @@ def test_a_segment_ends_before_its_relative_offsets_do(side):
     folder = side.folder / "data" / f"{side.prefix}a-0"
     with side.stopped():
         append_to_log(folder, built([(None, b"v")]), offset=INT_MAX - 2)
+        # Without this file, the log counts as one of Kafka, which does not record where it skips offsets.
+        (folder / "gaps-recorded").unlink(missing_ok=True)
     wait_until(lambda: partitions(side.ask(**fetch({0: 0})))[0]["ErrorCode"] == 0, 20, "the partition has a leader")
     assert [append(side, count=count) for count in (1, 2)] == [(0, INT_MAX - 1), (0, INT_MAX)]
     assert sorted(int(file.stem) for file in folder.glob("*.log")) == [0, INT_MAX]

@@ -212,7 +212,9 @@ def test_deleted_topic_does_not_block_the_end(cluster, client):
     assert other.produce(b"b") == NONE
     admin = AdminClient({"bootstrap.servers": cluster.plain})
     admin.delete_topics([other.topic])[other.topic].result(20)
-    assert client.end(True) == (NONE, (client.id, 1))
+    wait_until(lambda: other.topic not in admin.list_topics(timeout=20).topics, 20, "the topic is gone")
+    assert client.end(True) == (TRANSACTION_ABORTABLE, (-1, -1)), "an undelete would bring back half of it"
+    assert client.end(False) == (NONE, (client.id, 1))
     client.epoch = 1
     assert client.end(False) == (NONE, (client.id, 2)), "the next transaction is not held up"
 

@@ -752,8 +752,9 @@ def own_configs(difference):
 
 @known()
 def default_isolation(difference: Difference) -> bool:
-    is_default = (set(difference.kafka), set(difference.apus)) == ({"read_uncommitted"}, {"read_committed"})
-    return difference.step.api == "DescribeConfigs" and "share.isolation.level" in difference.keys and is_default
+    if difference.step.api != "DescribeConfigs" or "share.isolation.level" not in difference.keys:
+        return False
+    return (set(difference.kafka), set(difference.apus)) == ({"read_uncommitted"}, {"read_committed"})
 
 
 @known(ends_run=True)
