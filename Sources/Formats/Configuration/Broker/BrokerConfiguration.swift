@@ -34,8 +34,6 @@ package struct BrokerConfiguration: Hashable, Sendable {
     package let settings: ConfigSettings
     /// The sources of the values.
     package let layers: ConfigLayers
-    /// One line for each ignored or questionable config.
-    package let warnings: [String]
 
     /// Creates the configuration from `layers`.
     ///
@@ -81,12 +79,19 @@ package struct BrokerConfiguration: Hashable, Sendable {
         try check.unsupported()
         self.authorizer = try AuthorizerConfiguration(
             layers, settings: settings, listeners: self.listeners)
-        self.warnings = check.warnings()
     }
 
     /// Creates the configuration from `properties` without dynamic configs.
+    ///
+    /// Only this initializer looks for misspelt keys. That is slow, and a dynamic config cannot add one.
     package init(properties: Properties) throws(ConfigurationError) {
         try self.init(ConfigLayers(properties: properties))
+        try BrokerConfigurationCheck.requireSpelling(properties)
+    }
+
+    /// One line for each ignored or questionable config.
+    package var warnings: [String] {
+        BrokerConfigurationCheck(layers: self.layers, settings: self.settings).warnings()
     }
 
     /// All directories that this node writes to, including the metadata log directory, without duplicates.

@@ -127,7 +127,6 @@ struct BrokerConfigurationCheck {
             throw self.unsupported(name, "Java classes are not supported; expected one of \(names)")
         }
         try self.refused()
-        try self.misspelt()
     }
 
     /// Parts of the names of the configs that keep records or check rights.
@@ -139,8 +138,8 @@ struct BrokerConfigurationCheck {
     ]
 
     /// Rejects an unknown key that is close to such a config, because the node would run with the default instead.
-    private func misspelt() throws(ConfigurationError) {
-        let lines = self.layers.properties.effective.compactMap { property -> String? in
+    static func requireSpelling(_ properties: Properties) throws(ConfigurationError) {
+        let lines = properties.effective.compactMap { property -> String? in
             guard let near = Self.guardedConfig(near: property.key) else { return nil }
             return "\(property.origin): \(FileText.escaped(property.key)) is an unknown config, and close to \(near), "
                 + "which protects records or access; correct or remove it"

@@ -27,6 +27,7 @@ package struct ConfigurationReport: Sendable {
         }
         self.look { () throws(ConfigurationError) in try check.relations() }
         self.look { () throws(ConfigurationError) in try check.unsupported() }
+        self.look { () throws(ConfigurationError) in try BrokerConfigurationCheck.requireSpelling(properties) }
         // The result of the start itself.
         var configuration: BrokerConfiguration?
         self.look { () throws(ConfigurationError) in
