@@ -8,6 +8,8 @@ import Testing
 struct KafkaFactsTests {
     /// APIs whose version 0 was early access and has been removed.
     private static let withoutZero: ClosedRange<Int16> = 76...79
+    /// Tagged fields that no release of Kafka has: one of Apus, and one that Kafka added after 4.4.
+    private static let furtherTags: Set = ["CommitTimeMs", "LastProducerEpoch"]
 
     private static func ours() throws -> [String: MessageDefinition] {
         var root = URL(fileURLWithPath: #filePath)
@@ -39,7 +41,7 @@ struct KafkaFactsTests {
         }
     }
 
-    @Test("every field of 4.4 exists unchanged; additional fields were removed after 3.9")
+    @Test("every field of 4.4 exists unchanged; additional fields were removed after 3.9, or are known tags")
     func fields() throws {
         let ours = try Self.ours()
         let old = try KafkaSpec(release: "3.9.2").messages
@@ -63,7 +65,8 @@ struct KafkaFactsTests {
             our.defaultText = KafkaSpec.normalized(our.defaultText)
             let former = old.first { $0.name == our.name }
             guard let their = rest.first, their.name == our.name else {
-                if our != former { failures.append("\(path).\(our.name) is in neither release") }
+                let isFurther = our.tag != nil && self.furtherTags.contains(our.name)
+                if our != former, !isFurther { failures.append("\(path).\(our.name) is in neither release") }
                 continue
             }
             rest.removeFirst()
@@ -98,7 +101,7 @@ struct KafkaFactsTests {
                 #expect(our.isFlexible(version) == theirs.isFlexible(version), "\(name) v\(version)")
                 // Stored messages may get new tagged fields without a new version.
                 let isRPC = theirs.kind == .request || theirs.kind == .response
-                let tags = isRPC ? nil : theirs.allTags
+                let tags = isRPC ? our.allTags.subtracting(Self.furtherTags) : theirs.allTags
                 let (left, right) = (our.wireLayout(of: version, tags: tags), theirs.wireLayout(of: version))
                 #expect(left == right, "\(name) v\(version)")
                 compared += 1
