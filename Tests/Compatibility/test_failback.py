@@ -347,7 +347,7 @@ def test_a_protected_topic_is_not_copied_again_and_stays_writable(east, west, th
     topic = begin(there, apus_storage="cloud", apus_deletion_protection="true")
     there.run("failover")
     east.write(topic, [b"stranded"])
-    assert "apus.deletion.protection" not in west.shell.configs(f"--topic {topic}")
+    assert west.shell.configs(f"--topic {topic}")["apus.deletion.protection"] == "true"
 
     for options in (["--dry-run"], []):
         assert "it must be copied anew, but the topic is protected" in back.refusal("failback", *options)
