@@ -23,6 +23,21 @@ struct FollowingTests {
     }
 
     @Test(
+        "a second read of the source can confirm a rewind, but advances no group",
+        arguments: [(3, 3), (6, 6), (7, nil), (9, nil)] as [(Offset, Offset?)])
+    func secondRead(later: Offset, rewound: Offset?) {
+        func read(_ source: Offset) -> GroupCopy {
+            GroupCopy(
+                source: [self.partition: GroupPosition(source)], ours: [self.partition: GroupPosition(7)],
+                ends: [self.partition: 10])
+        }
+        var copy = read(5)
+        copy.confirmRewinds(by: read(later))
+        #expect(copy.commits.isEmpty)
+        #expect(copy.rewinds[self.partition]?.offset == rewound)
+    }
+
+    @Test(
         "a source that is a mirror stops a promotion unless it is known to have all records",
         arguments: [(0, false, false), (0, true, true), (1, false, true), (nil, false, true)] as [(Int64?, Bool, Bool)])
     func chain(lag: Int64?, isIncomplete: Bool, stops: Bool) {

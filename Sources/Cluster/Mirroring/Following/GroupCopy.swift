@@ -39,4 +39,9 @@ package struct GroupCopy: Equatable, Sendable {
             }
         }
     }
+
+    /// Keeps the rewinds that a later read of the source shows too. Its other offsets may belong to staged commits.
+    package mutating func confirmRewinds(by later: GroupCopy) {
+        self.rewinds = later.rewinds.filter { self.rewinds[$0.key] != nil }
+    }
 }

@@ -235,7 +235,8 @@ private struct GroupCopier: Sendable {
             if !copy.rewinds.isEmpty {
                 // Another round may have copied newer offsets meanwhile. Only a read after ours shows a step back.
                 side = "the source"
-                copy = GroupCopy(source: try await self.positions(of: found), ours: ours, ends: self.ends)
+                let later = try await self.positions(of: found)
+                copy.confirmRewinds(by: GroupCopy(source: later, ours: ours, ends: self.ends))
                 side = "this cluster"
                 if found.isUndisputed, try await self.commit(copy.rewinds, of: group.id, as: .rewound) {
                     ours = try await self.ownPositions(of: group.id)
