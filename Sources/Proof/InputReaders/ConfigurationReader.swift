@@ -13,7 +13,7 @@ enum ConfigurationReader {
         let text = rest.text
         do {
             switch choice {
-            case 0: try self.readNode(ConfigLayers(properties: PropertyFile.parse(rest.array, file: "f")))
+            case 0: try self.readNode(PropertyFile.parse(rest.array, file: "f"))
             case 1: try self.readOverrides(text)
             case 2: _ = try LoginModule(text).users
             case 3: _ = try LoginFile(bytes: rest.array, javaOptions: "-Da=b").sections.values.joined().map(\.users)
@@ -33,8 +33,9 @@ enum ConfigurationReader {
     }
 
     /// Reads a node's configuration, and what is read of it only when its listeners start.
-    private static func readNode(_ layers: ConfigLayers) throws(ConfigurationError) {
-        let configuration = try BrokerConfiguration(layers)
+    private static func readNode(_ properties: Properties) throws(ConfigurationError) {
+        let configuration = try BrokerConfiguration(properties: properties)
+        _ = configuration.warnings
         for listener in configuration.listeners.listeners {
             for mechanism in ["PLAIN", "SCRAM-SHA-256", "OAUTHBEARER"] {
                 _ = try configuration.sessionMax(listener: listener, mechanism: mechanism)
@@ -43,8 +44,8 @@ enum ConfigurationReader {
                     .usersOfJava
             }
         }
-        _ = ConfigResolver(layers: layers).broker()
-        _ = ThreadCounts(layers, processorCount: 4)
+        _ = ConfigResolver(layers: configuration.layers).broker()
+        _ = ThreadCounts(configuration.layers, processorCount: 4)
     }
 
     /// Judges overrides as those of a topic, a group and a node, and reads them where they are accepted.
