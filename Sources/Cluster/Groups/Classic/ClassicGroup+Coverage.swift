@@ -60,7 +60,14 @@ extension ByteSlice {
     }
 
     fileprivate func subscription(versionMax: Int16) -> ConsumerProtocolSubscription? {
-        var reader = ByteReader(untrusted: self, elementsMax: 2 * subscribedNamesMax)
+        var elementsLeft = 2 * subscribedNamesMax
+        return self.subscription(versionMax: versionMax, elementsLeft: &elementsLeft)
+    }
+
+    /// - Parameter elementsLeft: how many array elements may still be decoded. Several members can share it.
+    func subscription(versionMax: Int16, elementsLeft: inout Int) -> ConsumerProtocolSubscription? {
+        var reader = ByteReader(untrusted: self, elementsMax: elementsLeft)
+        defer { elementsLeft = reader.elementsLeft }
         do throws(DecodeError) {
             let version = try reader.readInt16()
             guard version >= 0 else { return nil }

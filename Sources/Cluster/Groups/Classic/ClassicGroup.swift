@@ -224,16 +224,12 @@ extension ClassicGroup {
         var topics: Set<String> = []
         var elementsLeft = ByteReader.arrayCountMax
         for member in self.members.values {
-            var reader = ByteReader(untrusted: member.metadata(for: self.protocolName), elementsMax: elementsLeft)
-            defer { elementsLeft = reader.elementsLeft }
-            do throws(DecodeError) {
-                // All versions begin with the fields of version 0.
-                guard try reader.readInt16() >= 0 else { return nil }
-                topics.formUnion(try ConsumerProtocolSubscription(from: &reader, version: 0).topics)
-            } catch {
-                // Clients may use any format for their metadata.
+            let metadata = member.metadata(for: self.protocolName)
+            // All versions begin with the fields of version 0.
+            guard let subscription = metadata.subscription(versionMax: 0, elementsLeft: &elementsLeft) else {
                 return nil
             }
+            topics.formUnion(subscription.topics)
         }
         return topics
     }
