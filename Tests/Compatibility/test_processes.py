@@ -16,12 +16,13 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
+from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, paused, wait_until
 from messages import Connection
 from single_node import Node, serving
 from wire import MetadataRequest, Wire, batch, lead_or_none
 
 KILLS = 50
+NOT_CONTROLLER = 41
 
 
 @pytest.fixture
@@ -222,6 +223,27 @@ def test_a_node_that_stops_past_its_session_and_comes_back_changes_nothing(quick
     assert b"of a zombie" not in values
     assert values == sorted(values) and len(set(values)) == len(values), "a record is there twice, or out of order"
     assert set(acknowledged) <= set(values), "an acknowledged record is lost"
+
+
+def test_a_controller_that_wakes_up_replaced_does_not_deny_a_new_topic(quick):
+    def active(nodes):
+        for node in nodes:
+            with Connection(quick.port + 100 + node) as connection:
+                if connection.ask("ListPartitionReassignments", 0, Topics=None)["ErrorCode"] == 0:
+                    return [node]
+
+    for topic in (f"unseen-{attempt}" for attempt in range(3)):
+        [former] = wait_until(lambda: active(range(3)), 20, "a controller is active")
+        with Connection(quick.port + 100 + former) as zombie:
+            zombie.ask("ApiVersions", 0)
+            with paused(quick.processes[former]):
+                [successor] = wait_until(lambda: active({0, 1, 2} - {former}), 20, "it is replaced")
+                with Connection(quick.port + 100 + successor) as connection:
+                    draft = {"Name": topic, "NumPartitions": 1, "ReplicationFactor": 1}
+                    assert connection.ask("CreateTopics", 7, Topics=[draft])["Topics"][0]["ErrorCode"] == 0
+                zombie.send("CreatePartitions", 3, {"Topics": [{"Name": topic, "Count": 2, "Assignments": None}]})
+            assert zombie.receive()["Results"][0]["ErrorCode"] == NOT_CONTROLLER
+        wait_until(lambda: quick.known_brokers() == {0, 1, 2}, 20, "all brokers serve")
 
 
 def test_the_last_broker_lists_itself_until_it_has_stopped(apus, tmp_path):

@@ -27,6 +27,8 @@ package final class ControllerService {
     /// The connection of the last request of each broker.
     private var connections: [NodeID: UInt64] = [:]
     private var responseCheck: TimerID?
+    /// The responses that wait for the next no-op record. Each gets the epoch in which that was committed, or nil.
+    private var unconfirmed: [(LeaderEpoch?) -> Void] = []
 
     init(
         configuration: ControllerConfiguration, rules: any ConfigurationRules, quorum: QuorumRuntime,
@@ -117,7 +119,10 @@ package final class ControllerService {
     package func resign() { self.runtime.resign() }
 
     /// The loops of the node were stopped. Releases all pending requests.
-    func abandon() { self.runtime.abandon() }
+    func abandon() {
+        self.runtime.abandon()
+        self.unconfirmed = []
+    }
 
     /// All records below `endOffset` are committed.
     package func committed(upTo endOffset: Offset) {
@@ -129,25 +134,56 @@ package final class ControllerService {
 
     /// Executes a command, appends its records, and passes its response to `reply` when they are committed.
     ///
+    /// This node may have been replaced without knowing it, so a response without records waits for the commit of a
+    /// no-op record. A heartbeat that succeeds does not wait, because the next one corrects it.
+    ///
     /// - Parameter refuse: called instead if this node is not the active controller, or resigns before the records are
     ///   committed. In the second case, they may still be committed.
     func run<Response>(
         apiVersion: Int16, command: (inout Controller, ControllerContext) -> CommandResult<MetadataRecord, Response>,
         reply: @escaping (Response) -> Void, refuse: @escaping (ErrorCode) -> Void
     ) {
+        let epoch = self.quorum.leaderEpoch
+        let isReplaceable = self.quorum.hasVoter(otherThan: self.configuration.nodeID)
         let hasRun = self.runtime.run { controller, context in
-            command(
+            let result = command(
                 &controller,
                 ControllerContext(
                     now: context.now, time: context.time, appendOffset: context.appendOffset, apiVersion: apiVersion))
-        } conclude: { response, conclusion in
+            let isRoutine = (result.response as? BrokerHeartbeatResponse)?.errorCode == .noError
+            return result.replacing(response: (result.response, isReplaceable && result.records.isEmpty && !isRoutine))
+        } conclude: { outcome, conclusion in
+            let (response, needsLeadership) = outcome
             switch conclusion {
+            case .committed where needsLeadership:
+                self.confirmLeadership { $0 == epoch ? reply(response) : refuse(.notController) }
             case .committed: reply(response)
             case .refused(.notCoordinator): refuse(.notController)
             case .refused(let error): refuse(error)
             }
         }
         if !hasRun { refuse(.notController) }
+    }
+
+    /// The responses of this time share a no-op record, so that refused requests cannot flood the log.
+    private static let confirmationDelay = Interval.milliseconds(10)
+
+    private func confirmLeadership(_ completion: @escaping (LeaderEpoch?) -> Void) {
+        self.unconfirmed.append(completion)
+        guard self.unconfirmed.count == 1 else { return }
+        _ = self.loop.schedule(after: Self.confirmationDelay) { [weak self] in self?.appendConfirmation() }
+    }
+
+    private func appendConfirmation() {
+        let completions = self.unconfirmed
+        self.unconfirmed = []
+        let hasRun = self.runtime.run { _, context in
+            CommandResult(records: [.noOp(NoOpRecord())], response: context.leaderEpoch)
+        } conclude: { epoch, conclusion in
+            for completion in completions { completion(conclusion == .committed(isLate: false) ? epoch : nil) }
+        }
+        guard !hasRun else { return }
+        for completion in completions { completion(nil) }
     }
 
     // MARK: - Early failover

@@ -44,6 +44,8 @@ extension QuorumRuntime {
     /// Whether the latest voter set, committed or not, has the node.
     func hasVoter(_ id: NodeID) -> Bool { self.driver.state.voters.contains(id) }
 
+    func hasVoter(otherThan id: NodeID) -> Bool { !self.driver.state.voters.others(than: id).isEmpty }
+
     /// Makes the quorum dynamic. Calls `completion` when that is committed, or with the error.
     func upgradeKRaftVersion(completion: @escaping (ErrorCode, _ message: String?) -> Void) {
         let id = self.expect { response in

@@ -46,6 +46,20 @@ struct QuorumScenarios {
         }
     }
 
+    @Test("A controller gives a final error only while a majority follows it")
+    func unconfirmedController() throws {
+        // An uncommitted record of an idle controller would delay the response too.
+        try Scenario.run(ClusterShape.combined(3).with("metadata.max.idle.interval.ms", "0")) { s in
+            try s.pass(.seconds(2))
+            let leader = try #require(s.controller)
+            let others = ([1, 2, 3] as [NodeID]).filter { $0 != leader }
+            let missing = TopicPartition(topic: "missing", partition: 0)
+            #expect(try s.result(of: s.validateGrowth(of: missing, at: leader)) == .unknownTopicOrPartition)
+            try s.inflict(.cut(leader, others[0]), .cut(leader, others[1]))
+            #expect(try s.result(of: s.validateGrowth(of: missing, at: leader)) == .notController)
+        }
+    }
+
     @Test("Neither half of four voters has a leader")
     func evenSplit() throws {
         try Scenario.run(.combined(4)) { s in

@@ -61,6 +61,20 @@ extension Scenario {
         }
     }
 
+    /// Asks a controller once whether the topic of a partition could get a second one. That writes nothing.
+    package func validateGrowth(of partition: TopicPartition, at controller: NodeID) -> PendingRequest<ErrorCode> {
+        var topic = CreatePartitionsRequest.CreatePartitionsTopic()
+        topic.name = partition.topic
+        topic.count = 2
+        topic.assignments = nil
+        var request = CreatePartitionsRequest()
+        request.topics = [topic]
+        request.validateOnly = true
+        return self.send(request, to: controller, port: ClusterShape.controllerPort) {
+            $0?.results.first?.errorCode ?? .networkException
+        }
+    }
+
     /// Creates a topic with one partition, and waits until all its replicas exist. The first one is its leader.
     ///
     /// - Parameter replicas: empty for the default replication factor.
