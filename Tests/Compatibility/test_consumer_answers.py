@@ -18,7 +18,7 @@ from wire import Wire
 
 pytestmark = needs_kafka
 
-UNRELEASED_INSTANCE_ID = 111
+UNKNOWN_MEMBER_ID, GROUP_ID_NOT_FOUND, UNRELEASED_INSTANCE_ID = 25, 69, 111
 
 
 def varint(number):
@@ -159,8 +159,12 @@ def test_refusals(sides):
         groups.join("a", instance="")
         groups.join("a", assignor="sticky")
         groups.join("a", pattern="(")
-        for epoch in (-3, -2, -1, 1):
+        for epoch in (-3, -2):
             groups.beat("a", epoch)
+        # Apus lets the member of a deleted group join again.
+        for epoch in (-1, 1):
+            assert groups.beat("a", epoch)["error"] == (GROUP_ID_NOT_FOUND if side.program == "kafka" else UNKNOWN_MEMBER_ID)
+            side.answers.pop()
         groups.describe()
         groups.join("a")
         groups.beat("b", 2)

@@ -14,6 +14,8 @@ from wire import Wire
 
 pytestmark = needs_kafka
 
+UNKNOWN_MEMBER_ID, GROUP_ID_NOT_FOUND = 25, 69
+
 
 def test_offsets(sides):
     def script(side):
@@ -24,8 +26,13 @@ def test_offsets(sides):
             side.ask(OffsetCommitRequest, version, group_id=group, topics=commit_topics(partition=7), retention_time_ms=-1)
             side.ask(OffsetCommitRequest, version, group_id=group, topics=commit_topics(metadata="x" * 4097),
                      retention_time_ms=-1)
-            side.ask(OffsetCommitRequest, version, group_id=f"none-{version}", member_id="m",
-                     generation_id_or_member_epoch=1, topics=commit_topics(), retention_time_ms=-1)
+            answer = side.ask(OffsetCommitRequest, version, group_id=f"none-{version}", member_id="m",
+                              generation_id_or_member_epoch=1, topics=commit_topics(), retention_time_ms=-1)
+            if version == 9:
+                # Apus lets the member of a deleted group join again.
+                expected = GROUP_ID_NOT_FOUND if side.program == "kafka" else UNKNOWN_MEMBER_ID
+                assert answer.topics[0].partitions[0].error_code == expected
+                side.answers.pop()
             side.ask(OffsetCommitRequest, version, group_id=group, member_id="m", generation_id_or_member_epoch=1,
                      topics=commit_topics(), retention_time_ms=-1)
         for version in range(1, 10):

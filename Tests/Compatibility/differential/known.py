@@ -510,7 +510,8 @@ def overtaken_member(difference: Difference) -> bool:
     codes = difference.kafka + difference.apus
     if difference.step.api == "SyncGroup" and codes == [INCONSISTENT_GROUP_PROTOCOL, REBALANCE_IN_PROGRESS]:
         return has_both_protocols(difference) or any(step.api == "LeaveGroup" for step in difference.run.steps)
-    return difference.step.api == "ConsumerGroupHeartbeat" and codes == [GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID]
+    is_of_member = difference.step.api.endswith("GroupHeartbeat") or difference.step.api == "OffsetCommit"
+    return is_of_member and (set(difference.kafka), set(difference.apus)) == ({GROUP_ID_NOT_FOUND}, {UNKNOWN_MEMBER_ID})
 
 
 def added_partitions(run) -> set[tuple[str, str]]:

@@ -100,7 +100,10 @@ extension GroupCoordinator {
         guard let group = self.groups[id]?.group else {
             guard committer.generation >= 0 else { return .simple }
             let isNew = committer.apiVersion >= (committer.isTransactional ? 6 : 9)
-            throw GroupRefusal(isNew ? .groupIDNotFound : .illegalGeneration)
+            guard isNew else { throw GroupRefusal(.illegalGeneration) }
+            // A producer aborts its transaction after GROUP_ID_NOT_FOUND, and goes on.
+            throw committer.isTransactional
+                ? GroupRefusal(.groupIDNotFound) : Self.formerMember(committer.memberID, of: id)
         }
         try group.admitCommit(by: committer)
         return group

@@ -27,7 +27,7 @@ extension GroupCoordinator {
         let id = GroupID(request.groupId)
         if request.memberEpoch < 0 {
             guard case .consumer(let group) = self.groups[id]?.group else {
-                throw self.groups[id] == nil ? Self.missing("Group", id) : Self.notConsumerGroup(id)
+                throw Self.formerMember(request.memberId, of: id)
             }
             return (try group.leave(request, &self.environment, &turn), [])
         }
@@ -38,11 +38,7 @@ extension GroupCoordinator {
             guard let answer else { throw Self.notConsumerGroup(id) }
             return answer
         }
-        guard request.memberEpoch == 0 else {
-            // The group may have been converted when this member expired. It joins again.
-            if self.groups[id]?.group.type == .classic { throw ConsumerGroup(id).unknownMember(memberID) }
-            throw self.groups[id] == nil ? Self.missing("Consumer group", id) : Self.notConsumerGroup(id)
-        }
+        guard request.memberEpoch == 0 else { throw Self.formerMember(memberID, of: id) }
         var group = try self.newConsumerGroup(id, &turn)
         let answer = try group.heartbeat(heartbeat, &self.environment, &turn)
         // The request can no longer fail here. Pending requests of the classic group are told to rejoin.
@@ -65,10 +61,6 @@ extension GroupCoordinator {
             return group
         case .consumer, .share, .streams: throw Self.notConsumerGroup(id)
         }
-    }
-
-    private static func missing(_ what: String, _ id: GroupID) -> GroupRefusal {
-        GroupRefusal(.groupIDNotFound, "\(what) \(id) not found.")
     }
 
     private static func notConsumerGroup(_ id: GroupID) -> GroupRefusal {

@@ -31,13 +31,14 @@ extension GroupCoordinator {
         _ request: ShareGroupHeartbeatRequest, _ caller: GroupCaller, _ turn: inout Turn
     ) throws(GroupRefusal) -> ShareGroupHeartbeatResponse {
         let id = GroupID(request.groupId)
-        if request.memberEpoch == -1 {
-            return try self.shareGroup(id).leave(request.memberId, &self.environment.topics, &turn)
+        if request.memberEpoch == -1, let group = self.groups[id]?.group.share {
+            return try group.leave(request.memberId, &self.environment.topics, &turn)
         }
         let response = try self.groups[id]?.group.share?.heartbeat(
             request, caller, &self.environment, &self.shareOperations, &turn)
         if let response { return response }
-        guard request.memberEpoch == 0, self.groups[id] == nil else { throw self.noGroup(id, of: .share) }
+        guard request.memberEpoch == 0 else { throw Self.formerMember(request.memberId, of: id) }
+        guard self.groups[id] == nil else { throw self.noGroup(id, of: .share) }
         // The group is added to the table when its records are applied.
         var group = try Self.newShareGroup(id)
         return try group.heartbeat(request, caller, &self.environment, &self.shareOperations, &turn)

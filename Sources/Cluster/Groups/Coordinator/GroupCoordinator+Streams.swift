@@ -31,7 +31,7 @@ extension GroupCoordinator {
         let answer = try self.groups[id]?.group.streams?.heartbeat(
             request, topology: topology, caller, &self.environment, &turn)
         if let answer { return answer }
-        guard request.memberEpoch == 0 else { throw self.noGroup(id, of: .streams) }
+        guard request.memberEpoch == 0 else { throw Self.formerMember(request.memberId, of: id) }
         if let other = self.groups[id]?.group {
             guard other.type == .classic, other.isEmpty else { throw self.noGroup(id, of: .streams) }
             turn.records.append(.classicGroupTombstone(id))

@@ -133,6 +133,12 @@ package struct GroupCoordinator: CoordinatorMachine {
                 + (isConvertible ? "stop all its members first." : "delete the group."))
     }
 
+    /// The error for a member whose group was deleted or converted after its session had expired. Clients join again
+    /// after it, but GROUP_ID_NOT_FOUND would end them.
+    static func formerMember(_ memberID: String, of id: GroupID) -> GroupRefusal {
+        GroupRefusal(.unknownMemberID, "Member \(memberID) is not a member of group \(id).")
+    }
+
     /// Generates the id of a consumer that did not send one (version 0 of the consumer protocol).
     mutating func newMemberUUID() -> String { KafkaUUID.random(using: &self.random).description }
 

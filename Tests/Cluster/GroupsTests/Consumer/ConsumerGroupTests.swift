@@ -28,6 +28,18 @@ struct ConsumerGroupTests {
         #expect(group.assignorName == "uniform")
     }
 
+    @Test("A member whose group was deleted after its session had expired joins again")
+    func deletedGroup() throws {
+        let harness = try Self.harness()
+        _ = try harness.beat(Harness.joinRequest(consumer: "a"))
+        harness.advance(.seconds(60))
+        harness.advance(.seconds(10 * 60))
+        #expect(harness.coordinator.groupCount == 0)
+        #expect(try harness.beat("a", epoch: 2).errorCode == .unknownMemberID)
+        #expect(try harness.beat("a", epoch: -1).errorCode == .unknownMemberID)
+        #expect(try harness.beat(Harness.joinRequest(consumer: "a")).errorCode == .noError)
+    }
+
     @Test("A member without subscriptions has an empty assignment, not null")
     func noTopics() throws {
         let harness = try Self.harness()
@@ -197,7 +209,7 @@ struct ConsumerGroupTests {
         #expect(try code { $0.memberEpoch = -3 } == .invalidRequest)
         #expect(try code { $0.memberEpoch = -2 } == .invalidRequest)
         #expect(try code { $0.serverAssignor = "sticky" } == .unsupportedAssignor)
-        #expect(try code { $0.memberEpoch = 1 } == .groupIDNotFound)
+        #expect(try code { $0.memberEpoch = 1 } == .unknownMemberID)
         #expect(harness.log.isEmpty)
     }
 

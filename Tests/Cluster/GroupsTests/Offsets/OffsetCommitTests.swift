@@ -14,7 +14,7 @@ struct OffsetCommitTests {
         let harness = Harness()
         #expect(try harness.commit("g", [0: 5]) == [.noError])
         #expect(try harness.fetch("g", [0]) == [5])
-        #expect(try harness.commit("none", [0: 5], member: "m", generation: 1, version: 9) == [.groupIDNotFound])
+        #expect(try harness.commit("none", [0: 5], member: "m", generation: 1, version: 9) == [.unknownMemberID])
         #expect(try harness.commit("none", [0: 5], member: "m", generation: 1, version: 8) == [.illegalGeneration])
         #expect(try harness.state(of: "g") == "Empty")
     }

@@ -74,8 +74,8 @@ struct ShareMembershipTests {
             try harness.share("a", epoch: 0, topics: (0...50_000).map(String.init)),
         ]
         #expect(invalid.allSatisfy { $0.errorCode == .invalidRequest && $0.errorMessage != nil })
-        #expect(try harness.share("a", epoch: 1).errorCode == .groupIDNotFound)
-        #expect(try harness.share("a", epoch: -1).errorCode == .groupIDNotFound)
+        #expect(try harness.share("a", epoch: 1).errorCode == .unknownMemberID)
+        #expect(try harness.share("a", epoch: -1).errorCode == .unknownMemberID)
         #expect(harness.log.isEmpty)
         try harness.startReading()
         let end = harness.log.count

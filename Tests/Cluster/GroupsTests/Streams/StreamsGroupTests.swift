@@ -318,8 +318,8 @@ import Testing
             #expect(try harness.stream(request).errorCode == .invalidRequest, "request \(index)")
         }
         #expect(try harness.stream(.beat("c", 3)).errorCode == .unknownMemberID)
-        #expect(try harness.stream(.beat("a", 3).with { $0.groupId = "h" }).errorCode == .groupIDNotFound)
-        #expect(try harness.stream(.beat("a", -1).with { $0.groupId = "h" }).errorCode == .groupIDNotFound)
+        #expect(try harness.stream(.beat("a", 3).with { $0.groupId = "h" }).errorCode == .unknownMemberID)
+        #expect(try harness.stream(.beat("a", -1).with { $0.groupId = "h" }).errorCode == .unknownMemberID)
         #expect(harness.log.count == count)
     }
 }

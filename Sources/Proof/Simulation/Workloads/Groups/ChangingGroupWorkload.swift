@@ -53,9 +53,9 @@ private final class ChangingMember: @unchecked Sendable {
     private var random: SeededRandom
 
     private static let sessionMs = Int64(GroupWorkload.consumerSessionMs)
-    /// A request that the network has delayed can take or keep the instance id, and a group whose members have all
-    /// expired can be deleted.
-    private static let errorsOfFaults: [ErrorCode] = [.fencedInstanceID, .unreleasedInstanceID, .groupIDNotFound]
+    /// A delayed join can take the instance id, and a lost leave keeps it. The coordinator cannot tell either from a
+    /// second process with that id, which these errors must end.
+    private static let errorsOfFaults: [ErrorCode] = [.fencedInstanceID, .unreleasedInstanceID]
 
     init(_ client: SimulatedClient, of group: ConsumingGroup, random: SeededRandom) {
         self.link = CoordinatorLink(client, of: group)
