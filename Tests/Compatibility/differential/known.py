@@ -6,6 +6,7 @@ import typing
 from differential.batches import LENGTH_END
 from differential.comparison import END_TRANSACTIONS, MAY_WAIT, Difference, flatten, key_of
 from differential.planted import LAST_EPOCH
+from differential.sequences import TOPICS, subscription
 from differential.side import Step
 
 UNKNOWN_SERVER_ERROR, INVALID_TOPIC, REBALANCE_IN_PROGRESS, INVALID_REQUEST = -1, 17, 27, 42
@@ -13,6 +14,7 @@ INVALID_TXN_STATE, BROKER_ID_NOT_REGISTERED, TRANSACTION_ABORTABLE, INVALID_REGU
 OFFSET_METADATA_TOO_LARGE, ILLEGAL_GENERATION, OUT_OF_ORDER, GROUP_ID_NOT_FOUND = 12, 22, 45, 69
 OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID, MAX_TIMESTAMP, PRODUCER_FENCED = 1, 3, 100, -3, 90
 INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID, UNRELEASED_INSTANCE_ID = 23, 25, 111
+DENY = 2
 GROUP_APIS = {
     "JoinGroup",
     "SyncGroup",
@@ -497,12 +499,44 @@ def static_member_again(difference: Difference) -> bool:
     return any(step.fields["MemberId"] == difference.step.fields["MemberId"] for step in accepted(difference, "ConsumerGroupHeartbeat"))
 
 
+def has_unfit_assignment(difference: Difference) -> bool:
+    """Whether the members that Kafka describes have other partitions than those of their topics."""
+    counts = {topic: 2 + index for index, topic in enumerate(TOPICS)}
+    if any(step.api in ("CreatePartitions", "DeleteTopics") for step in difference.run.steps):
+        return True
+    subscribed, assigned = set(), set()
+    for member in difference.responses[0]["Groups"][0]["Members"]:
+        topics = next((each for each in ([], ["~a"], TOPICS) if subscription(each) == member["MemberMetadata"]), None)
+        if topics is None:
+            return False
+        own = {(topic.replace("~", "~" * 12).encode(), index) for topic in topics for index in range(counts[topic])}
+        entries = [] if isinstance(member["MemberAssignment"], bytes) else member["MemberAssignment"][1]
+        given = {(name, index) for name, indexes in entries for index in indexes}
+        if not given <= own:
+            return True
+        subscribed |= own
+        assigned |= given
+    return assigned != subscribed
+
+
 @known(ends_run=True)
 def outdated_assignment(difference: Difference) -> bool:
-    last = difference.run.steps[-1]
-    is_known = last.api == "JoinGroup" and (last.fields.get("GroupInstanceId") or last.fields["MemberId"])
     is_rebalancing = described_state(difference, 0) == "Stable" and described_state(difference, 1) in ("PreparingRebalance", "CompletingRebalance")
-    return difference.step.api == "DescribeGroups" and is_rebalancing and bool(is_known or last.api == "SyncGroup")
+    if difference.step.api != "DescribeGroups" or not is_rebalancing:
+        return False
+    last = difference.run.steps[-1]
+    joins = [step.fields for step in accepted(difference, "JoinGroup") if step.fields.get("GroupInstanceId") == last.fields.get("GroupInstanceId")]
+    is_restart = last.api == "JoinGroup" and last.fields.get("GroupInstanceId") and not last.fields["MemberId"]
+    if is_restart and len({protocol["Metadata"] for fields in joins for protocol in fields["Protocols"]}) > 1:
+        return True
+    return last.api in ("JoinGroup", "SyncGroup") and has_unfit_assignment(difference)
+
+
+@known(ends_run=True)
+def denial_without_address(difference: Difference) -> bool:
+    if difference.step.api != "CreateAcls" or difference.kafka + difference.apus != [0, INVALID_REQUEST]:
+        return False
+    return any(creation["PermissionType"] == DENY and not creation["Host"] for creation in difference.step.fields["Creations"])
 
 
 @known()

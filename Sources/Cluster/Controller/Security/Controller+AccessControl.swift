@@ -20,7 +20,7 @@ extension Controller {
         }
         var draft = self.draft(at: context.appendOffset)
         for entry in entries {
-            let problem = Self.problem(with: entry) ?? Self.problem(withHost: entry.host)
+            let problem = Self.problem(with: entry) ?? Self.problem(withHostOf: entry)
             response.results.append(Self.creation(problem))
             guard problem == nil, !draft.image.accessControl.contains(entry) else { continue }
             guard draft.records.count < RecordDraft.userRecordsMax else {
@@ -122,11 +122,14 @@ extension Controller {
         return result
     }
 
-    /// An invalid network matches no client, so its denial would deny nothing. Mirrors still copy such an ACL, because a
-    /// refusal would stop the copying of all others.
-    private static func problem(withHost host: String) -> ControllerError? {
-        guard host.contains("/"), AddressNetwork(host) == nil else { return nil }
-        return ControllerError(.invalidRequest, "The host '\(host.excerpt)' is not a network, such as 10.0.0.0/8")
+    /// A host name or an invalid network matches no client, so its denial would deny nothing. Mirrors still copy such an
+    /// ACL, because a refusal would stop the copying of all others.
+    private static func problem(withHostOf entry: AccessControlEntry) -> ControllerError? {
+        let host = entry.host
+        guard entry.permission == .deny || host.contains("/") else { return nil }
+        guard host != AccessControlEntry.wildcard, AddressNetwork(host) == nil else { return nil }
+        return ControllerError(
+            .invalidRequest, "The host '\(host.excerpt)' must be *, a numeric address, or a network such as 10.0.0.0/8")
     }
 
     static func problem(with entry: AccessControlEntry) -> ControllerError? {

@@ -76,6 +76,15 @@ import Testing
         #expect(test.image.accessControl.entries.count == 2)
     }
 
+    @Test("A denial is refused if its host is no address", arguments: ["db.example", ""])
+    func aDenialNeedsAnAddress(host: String) throws {
+        var test = try TestController()
+        var (denial, grant) = (Self.creation("orders", permission: 2), Self.creation("orders", permission: 3))
+        denial.host = host
+        grant.host = host
+        #expect(try Self.create([denial, grant], in: &test) == [.invalidRequest, .noError])
+    }
+
     @Test("A code that is valid only in filters fails the request")
     func aCodeThatIsValidOnlyInFiltersFailsTheRequest() throws {
         for bad in [
