@@ -208,6 +208,11 @@ def test_a_record_waits_while_its_id_means_another_schema_here(mirror):
     assert mirror.target.offsets(topic) == [0]
     for permanent in ("false", "true"):
         mirror.target.registry("DELETE", "/subjects/own-value", permanent=permanent)
+    wait_until(lambda: "belonged to another schema" in (mirror.status(topic)["problem"] or ""), 20, "it still waits", pause=0.3)
+    assert mirror.target.offsets(topic) == [0]
+
+    source = f"http://127.0.0.1:{mirror.source.registry.port}"
+    mirror.target.shell.run(f"schemas import --from-url {source} --reuse-ids --execute")
     mirror.await_ends(topic)
     assert decoded(mirror.target, topic) == [{"paid_cents": 42}]
 
@@ -303,13 +308,14 @@ def test_ids_leap_when_an_older_copy_of_the_registry_is_put_back(site, tmp_path)
 
 def test_an_import_names_ids_that_were_deleted_permanently(site):
     registry = site("only").registry
-    version = REFUNDED | {"subject": "b-value", "version": 1, "id": registry.register("a-value", PAID)}
+    version = PAID | {"subject": "b-value", "version": 1, "id": registry.register("a-value", PAID)}
     for permanent in ("false", "true"):
         registry("DELETE", "/subjects/a-value", permanent=permanent)
 
     assert registry("POST", "/apus/v1/schemas/import", {"versions": [version], "dry_run": True})["reused_ids"] == [version["id"]]
     assert registry.request("POST", "/apus/v1/schemas/import", {"versions": [version]})[0] == 409
-    assert registry("POST", "/apus/v1/schemas/import", {"versions": [version], "reuse_ids": True})["versions"] == 1
+    assert registry.request("POST", "/apus/v1/schemas/import", {"versions": [version | REFUNDED], "dry_run": True})[0] == 409
+    assert registry("POST", "/apus/v1/schemas/import", {"versions": [version | REFUNDED], "reuse_ids": True})["versions"] == 1
 
 
 def test_a_group_follows_the_source_backwards_until_it_commits_here(mirror):

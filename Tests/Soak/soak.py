@@ -48,9 +48,10 @@ RATE_ALLOWANCE = Allowance(64 << 10, 0.25)
 #   20  two records: 4 for the timestamp, which is a day before the delete horizon, and 1 for each of six other fields
 #    7  the key of the version (see `RegistryRecord`): format, kind, the length of the name, and 4 for the number
 #    8  the key of the schema: format, kind, 2 for the context ".", and 4 for the id
+#   51  the hashes of the schema, which stay: 10 for the record, a key of 8, and 33 for the format and two hashes
 #   20  at most: the entries in the offset index (8) and the time index (12) that a batch gets beside a gap
 # The names, such as tenant00000-topic-value, tenant00000-json and tenant00000-protobuf, have 23, 16 and 20 bytes.
-TOMBSTONE_BYTES_PER_TENANT = 3 * (61 + 20 + 7 + 8 + 20) + 23 + 16 + 20
+TOMBSTONE_BYTES_PER_TENANT = 3 * (61 + 20 + 7 + 8 + 51 + 20) + 23 + 16 + 20
 # A drill deletes a table. For a day, that leaves one tombstone in __apus_tables: header, record, key and index entries.
 TOMBSTONE_BYTES_PER_DRILL = 61 + 10 + 17 + 20
 # There are three replicas. The factors 1.1 and 2 cover the noise of the uncompacted end, but not one more batch

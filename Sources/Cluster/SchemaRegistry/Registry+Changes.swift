@@ -50,6 +50,8 @@ extension Registry {
     package static let contextsMax = 1000
     /// Of an id that is imported, so that new schemas always find a higher one.
     package static let givenIDMax: Int32 = 1 << 30
+    /// They stay in memory for good. The earliest are kept, so that many deletions cannot push one out.
+    private static let formerSchemasMax = 100_000
 
     /// - Returns: nil as the value if the registry has changed since the checks or the reservation. Both must then be repeated.
     package func register(_ registration: Registration) throws(RegistryError) -> Change<SubjectVersion?> {
@@ -128,8 +130,13 @@ extension Registry {
     private func id(for registration: Registration) throws(RegistryError) -> Int32 {
         let context = registration.subject.context
         if let id = registration.id {
-            try self.checkIsFree(SchemaKey(id, in: context), for: registration.schema)
-            return id
+            let key = SchemaKey(id, in: context)
+            try self.checkIsFree(key, for: registration.schema)
+            guard self.hasDeleted(key, otherThan: registration.schema) else { return id }
+            throw RegistryError(
+                .notPermitted,
+                "Id \(id) belonged to another schema here, which was deleted permanently. "
+                    + "If no record has that id, use 'apus schemas import --reuse-ids'.")
         }
         let known = self.ids(withFingerprint: registration.schema.fingerprint, in: context).first {
             self.has(id: $0, under: registration.subject) || !self.isContested(SchemaKey($0, in: context))
@@ -251,7 +258,11 @@ extension Registry {
         }
         if permanently {
             let ids = Set(versions.map { SchemaKey($0.id, in: subject.context) }).sorted()
-            records += ids.filter { self.uses(of: $0).allSatisfy(leaving.contains) }.map { .schema($0, nil) }
+            let unused = ids.filter { self.uses(of: $0).allSatisfy(leaving.contains) }
+            records += unused.prefix(max(Self.formerSchemasMax - self.formerSchemas.count, 0)).compactMap { key in
+                self[key].map { .formerSchema(key, guid: $0.guid, fingerprint: $0.fingerprint) }
+            }
+            records += unused.map { .schema($0, nil) }
         }
         let isLast = permanently && self.versions(of: subject).count == versions.count
         if isLast, self.settings[subject] != nil { records.append(.settings(subject, nil)) }

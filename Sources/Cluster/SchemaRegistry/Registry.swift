@@ -18,6 +18,7 @@ package struct Registry: Sendable {
     private(set) var schemas = PersistentDictionary<SchemaKey, StoredSchema>()
     private(set) var settings = PersistentDictionary<Subject, RegistrySettings>()
     private(set) var nextIDs = PersistentDictionary<ExactText, Int32>()
+    private(set) var formerSchemas = PersistentDictionary<SchemaKey, (guid: KafkaUUID, fingerprint: KafkaUUID)>()
     /// Nil until the first leader has written it.
     private(set) var floor: (id: Int32, epoch: LeaderEpoch, lead: Int32)?
     /// The id that the next new schema gets, in any context.
@@ -49,6 +50,12 @@ package struct Registry: Sendable {
     // MARK: - Schemas
 
     package subscript(key: SchemaKey) -> StoredSchema? { self.schemas[key] }
+
+    /// Whether the id is free only because a schema other than `schema` was deleted permanently.
+    package func hasDeleted(_ key: SchemaKey, otherThan schema: StoredSchema) -> Bool {
+        guard self[key] == nil, let former = self.formerSchemas[key] else { return false }
+        return former.fingerprint != schema.fingerprint && former.guid != schema.guid
+    }
 
     /// The schemas with a GUID, in ascending order. They have the same content.
     package func keys(withGUID guid: KafkaUUID) -> [SchemaKey] { self.byGUID[guid].sorted() }
@@ -221,6 +228,7 @@ package struct Registry: Sendable {
         case .floor(let id, let epoch, let lead):
             self.floor = (id, epoch, lead)
             self.nextID = max(self.nextID, id)
+        case .formerSchema(let key, let guid, let fingerprint): self.formerSchemas[key] = (guid, fingerprint)
         }
     }
 
@@ -262,6 +270,9 @@ package struct Registry: Sendable {
     /// Records that make the same registry. Their floor makes the next leader leap, because this one may go on after them.
     package func backupRecords() -> [RegistryRecord] {
         var records = [RegistryRecord.floor(self.floorID, epoch: .unknown, lead: self.floor?.lead ?? 0)]
+        records += self.formerSchemas.sortedKeys().compactMap { key in
+            self.formerSchemas[key].map { .formerSchema(key, guid: $0.guid, fingerprint: $0.fingerprint) }
+        }
         records += self.nextIDs.sortedKeys().map {
             .nextID(context: $0, self.nextIDs[$0] ?? 1, owner: self.usage.owner(of: .context($0)))
         }

@@ -169,7 +169,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
             switch record {
             case .schema(let key, _?, _): Int64(key.id) >= Int64(before.floorID) - IDClock.million ? key.id : nil
             case .nextID(_, let id, _): id > before.nextID.addingClamped(1) ? id : nil
-            case .schema, .version, .settings, .floor: nil
+            case .schema, .version, .settings, .floor, .formerSchema: nil
             }
         }
         guard let imported = near.max() else { return [] }

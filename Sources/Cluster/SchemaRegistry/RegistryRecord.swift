@@ -17,10 +17,12 @@ package enum RegistryRecord: CoordinatorRecord, Equatable {
     case nextID(context: ExactText, Int32, owner: String = "")
     /// The same for all contexts. It covers what the log has lost up to the leader epoch. See `IDClock` for the lead; 0 is not stored.
     case floor(Int32, epoch: LeaderEpoch, lead: Int32 = 0)
+    /// The hashes of the schema that the id had before its permanent deletion. Records may still name that schema.
+    case formerSchema(SchemaKey, guid: KafkaUUID, fingerprint: KafkaUUID)
 
     private enum Kind: Int8 {
         case schema = 1
-        case version, settings, nextID, floor
+        case version, settings, nextID, floor, formerSchema
     }
 
     package var producer: TransactionalProducer? { nil }
@@ -67,6 +69,12 @@ package enum RegistryRecord: CoordinatorRecord, Equatable {
             value.writeInt32(id)
             value.writeInt32(epoch.rawValue)
             if lead != 0 { value.writeInt32(lead) }
+        case .formerSchema(let id, let guid, let fingerprint):
+            key.writeInt8(Kind.formerSchema.rawValue)
+            key.writeLongString(id.context.text)
+            key.writeInt32(id.id)
+            value.writeUUID(guid)
+            value.writeUUID(fingerprint)
         }
         return EncodedRecord(key: key.finish(), value: isTombstone ? nil : value.finish())
     }
@@ -104,6 +112,10 @@ package enum RegistryRecord: CoordinatorRecord, Equatable {
             let epoch = LeaderEpoch(try value.readInt32())
             guard value.remaining > 0 else { return .floor(id, epoch: epoch) }
             return .floor(id, epoch: epoch, lead: try value.readInt32())
+        case .formerSchema:
+            let context = ExactText(try key.readLongString())
+            let id = SchemaKey(try key.readInt32(), in: context)
+            return .formerSchema(id, guid: try value.readUUID(), fingerprint: try value.readUUID())
         }
     }
 }

@@ -79,7 +79,7 @@ struct RegistryUsage: Sendable {
         case .settings(let scope, let settings, let owner):
             (.settings(scope), ExactText(owner), settings.map { _ in Amount(count: 1) })
         case .nextID(let context, _, let owner): (.context(context), ExactText(owner), Amount(contexts: 1))
-        case .floor: nil
+        case .floor, .formerSchema: nil
         }
     }
 }

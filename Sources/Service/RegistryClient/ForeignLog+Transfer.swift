@@ -5,6 +5,14 @@ package import SchemaFormats
 import SchemaLanguage
 import SchemaRegistry
 
+/// Which ids an import takes among those that the registry has passed, and that have no schema.
+package enum IDReuse: Sendable {
+    case never
+    /// Those that are not known to have had another schema.
+    case unlessKnown
+    case always
+}
+
 extension RegistryCall {
     /// All versions and configs of the registry.
     package func exported() async throws -> ForeignLog {
@@ -69,32 +77,32 @@ extension RegistryCall {
     }
 
     /// Imports another registry. Returns how much of it is new or has changed, and the ids that may have had another schema.
-    /// If there are such ids, it imports nothing without `reusesIDs`.
-    package func take(_ log: ForeignLog, isDryRun: Bool, reusesIDs: Bool) async throws -> (
+    /// If there are such ids, it imports nothing unless `reuse` allows them.
+    package func take(_ log: ForeignLog, isDryRun: Bool, reuse: IDReuse) async throws -> (
         versions: Int64, configs: Int64, reusedIDs: [Int32]
     ) {
         let requests = log.importRequests
         var changes = (versions: Int64(0), configs: Int64(0), reusedIDs: [Int32]())
         // The preview always comes first, so that a difference in the last part stops the first.
         for request in requests {
-            let answer = try await self.json(
-                "POST", "/apus/v1/schemas/import", .object(request + [.init("dry_run", .boolean(true))]))
+            let answer = try await self.post(request + [.init("dry_run", .boolean(true))], mayReuse: reuse == .always)
             changes.versions += answer["versions"]?.integer ?? 0
             changes.configs += answer["configs"]?.integer ?? 0
             changes.reusedIDs += (answer["reused_ids"]?.elements ?? []).compactMap(\.int32)
         }
-        guard !isDryRun, reusesIDs || changes.reusedIDs.isEmpty else { return changes }
-        for request in requests {
-            do {
-                _ = try await self.json("POST", "/apus/v1/schemas/import", .object(request))
-            } catch let refusal as Refusal where refusal.status == 409 {
-                // The caller has accepted the ids that the preview named. The others look used because the first part has
-                // reserved them.
-                _ = try await self.json(
-                    "POST", "/apus/v1/schemas/import", .object(request + [.init("reuse_ids", .boolean(true))]))
-            }
-        }
+        guard !isDryRun, reuse != .never || changes.reusedIDs.isEmpty else { return changes }
+        // The caller has accepted the ids that the preview named. The others look used because the first part reserves them.
+        for request in requests { _ = try await self.post(request, mayReuse: true) }
         return changes
+    }
+
+    /// Consents only after a refusal, because a broker of an earlier release does not know the field.
+    private func post(_ request: [ExactJSON.Member], mayReuse: Bool) async throws -> ExactJSON {
+        do {
+            return try await self.json("POST", "/apus/v1/schemas/import", .object(request))
+        } catch let refusal as Refusal where refusal.status == 409 && mayReuse {
+            return try await self.post(request + [.init("reuse_ids", .boolean(true))], mayReuse: false)
+        }
     }
 }
 

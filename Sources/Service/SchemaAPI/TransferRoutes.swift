@@ -178,6 +178,7 @@ struct TransferRoutes: Sendable {
                 let imported = try await call.compute {
                     try self.access.catalog.identified(call[versions], after: registry)
                 }
+                if !call[reusesIDs] { try Self.checkKeepsMeanings(imported, after: registry) }
                 let faults = try await call.compute { ImportFaults(of: imported, after: registry) }
                 let decide = { @Sendable [foreign] (latest: Registry) throws(RegistryError) in
                     try latest.take(
@@ -200,6 +201,16 @@ struct TransferRoutes: Sendable {
                     counts.versions, counts.configs, Set(reused.map(\.id)).sorted(), faults, foreign.omissions.sorted()
                 )
             }
+        }
+    }
+
+    /// It also refuses a preview, which is what stops a mirror.
+    private static func checkKeepsMeanings(_ versions: [Registry.Imported], after registry: Registry) throws(APIError) {
+        for (key, version, schema) in versions
+        where registry.hasDeleted(SchemaKey(version.id, in: key.subject.context), otherThan: schema) {
+            throw .conflict(
+                "the id \(version.id) belonged to another schema here, which was deleted permanently; "
+                    + "if no record has that id, run 'apus schemas import' with --reuse-ids, or set reuse_ids")
         }
     }
 }

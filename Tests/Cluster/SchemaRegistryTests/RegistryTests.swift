@@ -146,6 +146,25 @@ struct RegistryTests {
         #expect(try harness.register(8, under: "a") == [1, 2])
     }
 
+    @Test("IMPORT gives the id of a permanently deleted schema to no other schema, also after compaction or a restore")
+    func formerSchema() throws {
+        var harness = RegistryHarness()
+        try harness.register(7, under: "a")
+        try harness.delete("a")
+        try harness.delete("a", permanently: true)
+        let compacted = try harness.compacted.filter { $0.value != nil }.compactMap {
+            try RegistryRecord.decode($0, producer: nil)
+        }
+        for records in [compacted, harness.registry.backupRecords()] {
+            var loaded = RegistryHarness()
+            try loaded.apply(records)
+            #expect(throws: refusal(.notPermitted)) { try loaded.importAsFirstID(8, under: "b") }
+            try loaded.importAsFirstID(8, under: ":.other:b")
+            try loaded.importAsFirstID(7, under: "b")
+            #expect(loaded.registry[SchemaKey(1)] == RegistryHarness.schema(7))
+        }
+    }
+
     @Test("Live referrers block a soft deletion, and all referrers a permanent one")
     func references() throws {
         var harness = RegistryHarness()

@@ -53,9 +53,8 @@ enum SchemaTransfer {
             if log.highestIDs.isEmpty, log.configs.isEmpty, let omission = log.omissions.min() {
                 throw CommandFailure("topic '\(topic)' has no records of a schema registry. \(omission)")
             }
-            return (
-                log, try await call.take(log, isDryRun: !parsed.has("--execute"), reusesIDs: parsed.has("--reuse-ids"))
-            )
+            let reuse: IDReuse = parsed.has("--reuse-ids") ? .always : .never
+            return (log, try await call.take(log, isDryRun: !parsed.has("--execute"), reuse: reuse))
         }
         let reuse = self.refusal(ofReusing: changes.reusedIDs, parsed)
         if let reuse, parsed.has("--execute") { throw CommandFailure(reuse) }

@@ -58,7 +58,8 @@ struct SchemaCopy: Sendable {
             for (key, value) in log.records { hasher.combine([key, value]) }
             let hash = hasher.finalize()
             if hash != self.imported || isNew {
-                _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: kind == .dryRun, reusesIDs: true)
+                _ = try await RegistryCall(admin: clients.ours).take(
+                    placed, isDryRun: kind == .dryRun, reuse: .unlessKnown)
             }
             self.imported = hash
             omissions = moves + log.omissions.map { Omission(.schema, "some", $0) }
@@ -110,7 +111,7 @@ struct SchemaCopy: Sendable {
         let ours = await clients.registry()
         let placed = Self.place(documents, in: ours).log
         if !Self.has(placed, ours) {
-            _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: false, reusesIDs: true)
+            _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: false, reuse: .unlessKnown)
         }
         return true
     }
