@@ -10,9 +10,10 @@ from kafka.protocol.admin import DescribeTransactionsRequest, ListTransactionsRe
 from kafka.protocol.producer import AddPartitionsToTxnRequest, EndTxnRequest
 
 from cluster import Cluster, create_topic, free_port, kafka_tool, paused, wait_until
+from command_line import Shell
 from coordinator_keys import same_partition
 from tools import needs_kafka
-from topics import new_topic
+from topics import leader, new_topic
 from transactional import (CONCURRENT_TRANSACTIONS, INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING,
                            INVALID_TXN_STATE, NONE, OPERATION_NOT_ATTEMPTED, OUT_OF_ORDER_SEQUENCE, PASSING,
                            PRODUCER_FENCED, UNKNOWN_TOPIC, Transactional)
@@ -217,6 +218,29 @@ def test_deleted_topic_does_not_block_the_end(cluster, client):
     assert client.end(False) == (NONE, (client.id, 1))
     client.epoch = 1
     assert client.end(False) == (NONE, (client.id, 2)), "the next transaction is not held up"
+
+
+def test_a_commit_that_a_deletion_interrupts_reaches_the_undeleted_topic(own_cluster):
+    shell = Shell(own_cluster.program, "-b", own_cluster.plain)
+    client = Transactional(own_cluster, new_topic(own_cluster, 1, **{"min.insync.replicas": "3"}))
+    client.initialize()
+    assert client.produce(b"credit") == NONE
+    own_cluster.leave(2)
+    wait_until(lambda: len(leader(own_cluster, client.topic).isr_nodes) == 2, 30, "the topic refuses markers")
+    assert client.end(True) == (NONE, (client.id, 1))
+    shell.run(f"topics delete -t {client.topic}")
+    client.epoch = 1
+    assert client.end(False) == (NONE, (client.id, 2)), "the commit is complete"
+    own_cluster.start(2)
+    shell.run(f"topics undelete -t {client.topic}")
+    wait_until(lambda: own_cluster.is_in_sync(client.topic), 30, "the topic takes markers")
+
+    # The abort of the next transaction comes before the leader's own marker.
+    client.epoch = 2
+    assert client.produce(b"refused") == INVALID_TXN_STATE
+    assert client.end(False) == (NONE, (client.id, 3))
+    wait_until(lambda: client.latest() >= 2, 20, "the transaction has ended")
+    assert client.aborted(0) == []
 
 
 def test_timeout(client):

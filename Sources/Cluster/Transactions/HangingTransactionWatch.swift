@@ -28,7 +28,7 @@ package struct LateTransaction: Hashable, Sendable {
 }
 
 /// Detects hanging transactions: late ones that no coordinator knows. Each is reported once, and aborted after a timeout
-/// if this is configured. One that has missed its marker in the bin is always aborted.
+/// if this is configured. One that has missed its marker in the bin is always ended.
 ///
 /// A late transaction may be in progress, because the timestamps of records can be old, and a new coordinator may not know
 /// it yet. Therefore two searches in a row must find nothing.

@@ -107,6 +107,7 @@ extension Transaction {
         TransactionMarkers(
             transactionalID: id, producer: self.producer, isCommit: self.state == .prepareCommit,
             coordinatorEpoch: context.leaderEpoch, transactionVersion: self.clientVersion, partitions: partitions,
-            committedAt: self.state == .prepareCommit ? self.updatedAt : nil)
+            committedAt: self.state == .prepareCommit ? self.updatedAt : nil,
+            startedAt: self.state == .prepareCommit ? self.startedAt : nil)
     }
 }

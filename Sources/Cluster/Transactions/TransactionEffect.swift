@@ -55,10 +55,13 @@ package struct TransactionMarkers: Hashable, Sendable {
     package var partitions: [TopicPartition]
     /// The timestamp of all markers of a commit; nil for an abort.
     package var committedAt: Timestamp?
+    /// When the committed transaction began; nil for an abort.
+    package var startedAt: Timestamp?
 
     package init(
         transactionalID: String, producer: TransactionalProducer, isCommit: Bool, coordinatorEpoch: LeaderEpoch,
-        transactionVersion: Int16, partitions: [TopicPartition], committedAt: Timestamp? = nil
+        transactionVersion: Int16, partitions: [TopicPartition], committedAt: Timestamp? = nil,
+        startedAt: Timestamp? = nil
     ) {
         self.transactionalID = transactionalID
         self.producer = producer
@@ -67,6 +70,7 @@ package struct TransactionMarkers: Hashable, Sendable {
         self.transactionVersion = transactionVersion
         self.partitions = partitions
         self.committedAt = committedAt
+        self.startedAt = startedAt
     }
 }
 

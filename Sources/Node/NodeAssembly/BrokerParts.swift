@@ -71,7 +71,8 @@ package struct BrokerParts: Sendable {
         self.coordinators = BrokerCoordinators(
             CoordinatorServices(
                 configuration: configuration, metadata: metadata, loops: records.loops,
-                storageWork: replication.storageWork, log: replication.log, clock: platform.clock, access: access),
+                storageWork: replication.storageWork, log: replication.log, clock: platform.clock, controller: channel,
+                access: access),
             replicas: LocalReplicas(replicas: replication.replicas, metadata: metadata), producerIDs: producerIDs,
             topicCreation: self.topicCreation, threads: threads, access: access, calls: self.calls,
             storage: platform.storage, seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)

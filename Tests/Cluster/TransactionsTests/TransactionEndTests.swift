@@ -36,7 +36,8 @@ struct TransactionEndTests {
             coordinator.markers == [
                 TransactionMarkers(
                     transactionalID: "t", producer: .of(1001, 1), isCommit: true, coordinatorEpoch: 1,
-                    transactionVersion: 2, partitions: [.a0, .b0], committedAt: coordinator.context.time)
+                    transactionVersion: 2, partitions: [.a0, .b0], committedAt: coordinator.context.time,
+                    startedAt: coordinator.log[1].transaction?.startedAt)
             ])
         coordinator.answerMarkers()
         #expect(coordinator.end("t", .of(1001, 0), isCommit: true) == .producer(.of(1001, 1)))

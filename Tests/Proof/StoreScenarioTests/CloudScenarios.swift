@@ -272,6 +272,24 @@ struct CloudScenarios {
         }
     }
 
+    @Test("A commit shows in other partitions only when the store has its markers in the cloud partitions")
+    func cloudMarkersFirst() throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            let local = try s.topic("local", on: [2, 3])
+            let producer = try s.transactionalProducer(on: [3, 2])
+            try producer.write(to: events)
+            try producer.write(to: local)
+            let held = s.hold(.put, s.writeAheadLog(of: 1), of: 1)
+            try producer.commit()
+            try s.wait(for: held)
+            try s.pass(.seconds(1))
+            #expect(try s.lastStableOffset(of: local) == 0)
+            try s.release(held)
+            try s.wait(until: "the marker is committed") { s.replica(of: local, on: 2)?.highWatermark == 2 }
+        }
+    }
+
     @Test("Without the store, cloud topics wait and then refuse, local topics work, and brokers stop and start")
     func absentStore() throws {
         try Scenario.run(self.cluster.with("apus.cloud.pending.bytes", "1024")) { s in

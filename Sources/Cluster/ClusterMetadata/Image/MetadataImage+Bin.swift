@@ -6,8 +6,18 @@ extension MetadataImage {
 
     /// Whether the bin has a topic with this name that was deleted at `time` or later, or that has no namesake.
     package func isBinned(name: String, usedSince time: Timestamp) -> Bool {
-        guard let times = self.deletionTimes[name] else { return false }
-        return self.topicIDs[name] == nil || times.values.contains { $0 >= time }
+        !self.binnedTopics(named: name, since: self.topicIDs[name] == nil ? nil : time).isEmpty
+    }
+
+    /// The topics in the bin that had this name, and were deleted at `time` or later.
+    package func binnedTopics(named name: String, since time: Timestamp?) -> [TopicID] {
+        self.deletionTimes[name]?.filter { $0.value >= time ?? $0.value }.keys.sorted() ?? []
+    }
+
+    /// Whether a transaction was committed that was open in a topic at its deletion, or at the restore of the cluster. No
+    /// coordinator sends that marker any more.
+    package func owesCommit(of producer: ProducerID, epoch: ProducerEpoch, to topic: TopicID) -> Bool {
+        self.configuration(of: BinEntry.resource(of: topic))[BinEntry.commitKey(of: producer, epoch: epoch)] != nil
     }
 
     /// The name of a topic that exists or is in the bin. Nothing that belongs to such a topic may be erased.

@@ -35,6 +35,8 @@ package struct BinEntry: Hashable, Sendable {
     package static let partitionPrefix = "partition."
     /// The key of `MetadataImage.undeletedEpoch`, which outlasts the entry.
     package static let undeletedEpochKey = "undeleted.epoch"
+    /// Begins the keys of `MetadataImage.owesCommit`, which outlast the entry too. A request has such a key as its action.
+    package static let commitPrefix = "commit."
     private static let namePrefix = "bin:"
 
     package init(of topic: TopicImage, isCloud: Bool, offset: Offset, time: Timestamp, expiry: Timestamp, user: String)
@@ -54,6 +56,11 @@ package struct BinEntry: Hashable, Sendable {
 
     /// Where the entry of a topic is stored. Group coordinators store its offsets under the same name.
     package static func resource(of id: TopicID) -> ConfigResource { .topic("\(Self.namePrefix)\(id)") }
+
+    /// - Parameter epoch: that of the transaction's records.
+    package static func commitKey(of producer: ProducerID, epoch: ProducerEpoch) -> String {
+        "\(Self.commitPrefix)\(producer.rawValue).\(epoch.rawValue)"
+    }
 
     /// The inverse of `resource`; nil for the names of real topics.
     package static func topicID(ofResource name: String) -> TopicID? {

@@ -83,6 +83,13 @@ extension Controller {
     {
         var trial = draft
         for config in change.entries {
+            if let key = config.value, key.hasPrefix(BinEntry.commitPrefix) {
+                guard let id = KafkaUUID(config.key).map({ TopicID($0) }), trial.image.isBinned(id) else {
+                    throw ControllerError(.unknownTopicID, "The bin no longer has this topic.")
+                }
+                trial.set(key, to: "true", of: BinEntry.resource(of: id))
+                continue
+            }
             guard let id = KafkaUUID(config.key).map({ TopicID($0) }),
                 let action = BinEntry.Action(rawValue: config.value ?? "")
             else { throw ControllerError(.invalidRequest, "The bin takes a topic id with restore, replace or purge.") }
@@ -156,6 +163,9 @@ extension Controller {
         }
         draft.catchUp(partitions, with: brokers, since: entry.offset, policy: self.policy)
         draft.purge(entry.topicID, leaving: stored[BinEntry.loweredKey])
+        for key in stored.keys.sorted() where key.hasPrefix(BinEntry.commitPrefix) {
+            draft.set(key, to: stored[key], of: BinEntry.resource(of: entry.topicID))
+        }
         draft.set(BinEntry.undeletedEpochKey, to: "\(epoch.rawValue)", of: BinEntry.resource(of: entry.topicID))
     }
 }

@@ -174,7 +174,7 @@ struct PermittedCommands {
 
     // MARK: - Configs
 
-    /// Why the caller may not change the bin; nil if it may. Brokers purge it when a disk fills.
+    /// Why the caller may not change the bin; nil if it may. Brokers purge it when a disk fills, and note commits.
     private func refusal(ofBin actions: [String: String], of resource: ConfigResource)
         -> (code: ErrorCode, message: String)?
     {
@@ -182,6 +182,11 @@ struct PermittedCommands {
         func allows(_ operation: AccessOperation) -> Bool {
             self.request.allows(operation, on: .cluster, ResourceType.clusterName, audit: .probe)
                 || self.request.allows(operation, on: .topic, resource.name)
+        }
+        if actions.values.contains(where: { $0.hasPrefix(BinEntry.commitPrefix) }) {
+            let isBroker = self.request.allows(.clusterAction, on: .cluster, ResourceType.clusterName)
+            let onlyNotes = actions.values.allSatisfy { $0.hasPrefix(BinEntry.commitPrefix) }
+            return isBroker && onlyNotes ? nil : (.clusterAuthorizationFailed, Self.refusal)
         }
         let isPurge = actions.values.allSatisfy { $0 == BinEntry.Action.purge.rawValue }
         if isPurge, self.request.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe) {

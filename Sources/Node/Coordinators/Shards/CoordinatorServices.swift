@@ -12,11 +12,12 @@ package final class CoordinatorServices: Sendable {
     let storageWork: StorageWork
     let log: Logger
     let clock: NodeClock
+    let controller: ControllerChannel
     let epochQuestions: PeerQueues<EpochQuestions>
 
     package init(
         configuration: BrokerConfiguration, metadata: PublishedMetadata, loops: ServingLoops, storageWork: StorageWork,
-        log: Logger, clock: NodeClock, access: PeerAccess
+        log: Logger, clock: NodeClock, controller: ControllerChannel, access: PeerAccess
     ) {
         self.configuration = configuration
         self.metadata = metadata
@@ -24,6 +25,7 @@ package final class CoordinatorServices: Sendable {
         self.storageWork = storageWork
         self.log = log
         self.clock = clock
+        self.controller = controller
         self.epochQuestions = PeerQueues(
             configuration, metadata: metadata, loops: loops, access: access, name: "leadership")
     }

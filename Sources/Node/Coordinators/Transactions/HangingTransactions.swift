@@ -64,7 +64,7 @@ final class HangingTransactions: Sendable {
     }
 
     /// Aborts a transaction in each partition that was open when the cluster was restored from an object store, or when its
-    /// mirror was failed over.
+    /// mirror was failed over. `MarkerWriter` commits it instead if the metadata says so.
     ///
     /// - Returns: their producers.
     func abortForeign() -> [ProducerID] {

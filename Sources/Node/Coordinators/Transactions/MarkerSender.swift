@@ -3,6 +3,9 @@ import ClusterMetadata
 import Configuration
 import EventLoop
 import KafkaProtocol
+import Networking
+import Replicas
+import RequestChannels
 import Serving
 import StateMachine
 import Telemetry
@@ -10,7 +13,7 @@ import Transactions
 
 /// Sends transaction markers to the partition leaders and reports the results to the coordinator.
 ///
-/// It makes no decisions. The coordinator sends markers again that were not written.
+/// The coordinator sends markers again that were not written.
 struct MarkerSender: Sendable {
     typealias Shard = CoordinatorShard<TransactionCoordinator>
 
@@ -18,6 +21,8 @@ struct MarkerSender: Sendable {
     let writer: MarkerWriter
     let queues: PeerQueues<MarkerBatch>
     let producerIDs: ProducerIDBlocks
+
+    private static let noteTimeout = Interval.seconds(5)
 
     /// Executes an effect of a coordinator on the loop of its shard.
     func perform(_ effect: TransactionEffect, of shard: Shard) {
@@ -46,11 +51,53 @@ struct MarkerSender: Sendable {
         }
     }
 
+    /// No marker reaches a topic in the bin, so the controller notes the commit for its undelete. The markers count as
+    /// failed until this broker's metadata has that note.
     private func send(_ markers: TransactionMarkers, of shard: Shard) {
         let image = self.services.metadata.current.image
+        let request = IncrementalAlterConfigsRequest(noting: markers, in: image)
+        guard !request.resources.isEmpty else { return self.writeCloudFirst(markers, image, of: shard) }
+        let results = markers.partitions.map { markers.result(of: $0, .unreachable) }
+        self.services.controller.perform(timeout: Self.noteTimeout) { channel, _ in
+            channel.send(request, timeout: Self.noteTimeout) { _ in Self.report(results, to: shard) }
+        } expired: {
+            Self.report(results, to: shard)
+        }
+    }
+
+    /// A commit reaches the object store in its cloud partitions first. Otherwise a restore could find it only in a backup
+    /// of offsets or in a tiered partition, and abort the rest.
+    private func writeCloudFirst(_ markers: TransactionMarkers, _ image: MetadataImage, of shard: Shard) {
+        let first = markers.isCommit ? markers.partitions.filter { image.isCloudTopic($0.topic) } : []
+        guard !first.isEmpty, first.count < markers.partitions.count else {
+            return self.write(markers, to: markers.partitions, image, of: shard) { Self.report($0, to: shard) }
+        }
+        let rest = markers.partitions.filter { !image.isCloudTopic($0.topic) }
+        // One report has all that failed, so that a retry has the same order.
+        let collected = CollectedParts<MarkerResult>(count: first.count) { results in
+            guard results.allSatisfy({ $0.outcome == .answered(.noError) }) else {
+                return Self.report(results + rest.map { markers.result(of: $0, .unreachable) }, to: shard)
+            }
+            Self.report(results, to: shard)
+            shard.home.loop.execute {
+                var remaining = markers
+                remaining.partitions = rest
+                self.send(remaining, of: shard)
+            }
+        }
+        self.write(markers, to: first, image, of: shard) { results in
+            for result in results { collected.add(result, at: first.partitioningIndex { $0 >= result.partition }) }
+        }
+    }
+
+    /// - Parameter report: called with the results of each leader, on any thread.
+    private func write(
+        _ markers: TransactionMarkers, to partitions: [TopicPartition], _ image: MetadataImage, of shard: Shard,
+        report: @escaping @Sendable ([MarkerResult]) -> Void
+    ) {
         var results: [MarkerResult] = []
         var byLeader: [NodeID: [TopicPartition]] = [:]
-        for partition in markers.partitions {
+        for partition in partitions {
             if let state = image.partition(partition) {
                 byLeader[state.leader, default: []].append(partition)
             } else {
@@ -65,7 +112,7 @@ struct MarkerSender: Sendable {
                     partition, code in
                     markers.result(of: partition, codes == nil ? .unreachable : .answered(code))
                 }
-                Self.report(results, to: shard)
+                report(results)
             }
             if leader == self.services.configuration.nodeID {
                 self.writer.write([order], on: shard.home) { item.completion($0[0]) }
@@ -73,7 +120,7 @@ struct MarkerSender: Sendable {
                 item.completion(nil)
             }
         }
-        if !results.isEmpty { Self.report(results, to: shard) }
+        if !results.isEmpty { report(results) }
     }
 
     private static func report(_ results: [MarkerResult], to shard: Shard) {
@@ -173,5 +220,30 @@ extension TransactionMarker {
         self.init(
             producer: markers.producer, isCommit: markers.isCommit, coordinatorEpoch: markers.coordinatorEpoch.rawValue,
             transactionVersion: markers.transactionVersion)
+    }
+}
+
+extension IncrementalAlterConfigsRequest {
+    /// Notes a commit for those of its topics that are in the bin and lack the note.
+    fileprivate init(noting markers: TransactionMarkers, in image: MetadataImage) {
+        self.init()
+        guard let startedAt = markers.startedAt, !image.bin.isEmpty else { return }
+        let (producer, hasOwnEpoch) = (markers.producer, markers.transactionVersion >= 2)
+        let epoch = hasOwnEpoch ? producer.epoch - 1 : producer.epoch
+        for name in Set(markers.partitions.map(\.topic)).sorted() {
+            var resource = AlterConfigsResource()
+            resource.resourceType = ConfigResource.Kind.bin.rawValue
+            resource.resourceName = name
+            // An earlier topic with this name may have an aborted transaction, which only an epoch or the time tells apart.
+            let since = hasOwnEpoch && image.topicIDs[name] == nil ? nil : startedAt
+            for id in image.binnedTopics(named: name, since: since)
+            where !image.owesCommit(of: producer.id, epoch: epoch, to: id) {
+                var config = AlterableConfig()
+                config.name = id.description
+                config.value = BinEntry.commitKey(of: producer.id, epoch: epoch)
+                resource.configs.append(config)
+            }
+            if !resource.configs.isEmpty { self.resources.append(resource) }
+        }
     }
 }

@@ -8,6 +8,7 @@ import Replicas
 import Replication
 import Serving
 import StateMachine
+import Telemetry
 
 /// A transaction marker for partitions whose leader is this broker.
 struct MarkerOrder: Sendable {
@@ -82,11 +83,18 @@ struct MarkerWriter: Sendable {
     private func write(
         _ order: MarkerOrder, to name: TopicPartition, on loop: ServingLoop, completed: @escaping (ErrorCode) -> Void
     ) {
-        let marker = order.marker
+        var marker = order.marker
         let partition: Partition
         switch self.replicas.replica(name) {
         case .here(let replica): partition = replica
         case .missing(let error): return completed(error)
+        }
+        // Such a transaction takes no more records, so even the abort of a later transaction ends only this one.
+        if !marker.isCommit, partition.owesCommit(to: marker.producer.id, self.services.metadata.current.image) {
+            marker.isCommit = true
+            self.services.log.info(
+                "committing instead of aborting a transaction, because its other partitions have committed it",
+                ["partition": LogValue(name), "producer": LogValue(marker.producer.id)])
         }
         let confined = loop.confined
         let batch: LeaderBatch

@@ -1,5 +1,5 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 import KafkaRecords
 package import LogStorage
 import Replication
@@ -54,6 +54,16 @@ extension Partition {
         self.oldestTransaction { producers, _ in
             producers.firstUndecidedProducer.map { $0 < first || $0 >= .firstMirrored } ?? false
         }
+    }
+
+    /// Whether the producer's open transaction is from before an undelete or a restore, and was committed elsewhere.
+    package func owesCommit(to producer: ProducerID, _ image: MetadataImage) -> Bool {
+        let isRestored = producer < image.firstRestoredProducerID ?? 0
+        let entry = self.withState { state in
+            isRestored || state.hasBinnedTransaction(of: producer) ? state.log.producerStates[producer] : nil
+        }
+        guard let entry, entry.transactionFirstOffset != nil else { return false }
+        return image.owesCommit(of: producer, epoch: entry.epoch, to: self.id.topicID)
     }
 
     /// The transactions of a mirror are ended by its source.

@@ -31,9 +31,13 @@ extension TestController {
     }
 
     fileprivate mutating func ask(_ action: BinEntry.Action, _ name: String, _ id: TopicID) throws -> [ErrorCode] {
+        try self.ask(text: action.rawValue, name, id)
+    }
+
+    fileprivate mutating func ask(text: String, _ name: String, _ id: TopicID) throws -> [ErrorCode] {
         var config = IncrementalAlterConfigsRequest.AlterableConfig()
         config.name = id.description
-        config.value = action.rawValue
+        config.value = text
         var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
         resource.resourceType = ConfigResource.Kind.bin.rawValue
         resource.resourceName = name
@@ -100,6 +104,20 @@ struct BinTests {
         let added = try test.partition(id, 1)
         let undeleted: LeaderEpoch = try #require(test.image.undeletedEpoch(of: id))
         #expect(undeleted.rawValue == 1 && added.leaderEpoch == undeleted)
+    }
+
+    @Test("The note of a commit needs a deleted topic, outlasts its undelete, and ends with its next deletion")
+    func notedCommit() throws {
+        var test = try Self.cluster()
+        let id = try test.createAndDelete("t")
+        let note = BinEntry.commitKey(of: 7, epoch: 3)
+        #expect(try test.ask(text: note, "t", id) + test.ask(.restore, "t", id) == [.noError, .noError])
+        #expect(test.image.owesCommit(of: 7, epoch: 3, to: id) && !test.image.owesCommit(of: 7, epoch: 4, to: id))
+        #expect(try test.ask(text: note, "t", id) == [.unknownTopicID])
+        var request = DeleteTopicsRequest()
+        request.topicNames = ["t"]
+        try test.run(version: 5) { $0.deleteTopics(request, context: $1) }
+        #expect(test.image.isBinned(id) && !test.image.owesCommit(of: 7, epoch: 3, to: id))
     }
 
     @Test("A full bin loses the oldest entries of the account that has the most")
