@@ -1,5 +1,6 @@
 """Cloud topics of one node, when its disk or objects of its store are lost."""
 
+import copy
 import shutil
 import signal
 
@@ -11,6 +12,7 @@ from records import produce
 from s3_servers import AnyServer
 from stores import StoreNode
 from topics import send
+from transactional import NONE, Transactional
 from wire import batch
 
 NOT_LEADER_OR_FOLLOWER = 6
@@ -244,3 +246,31 @@ def test_an_export_says_which_of_two_topics_with_one_name_it_took(apus, tmp_path
     assert node.cloud("export", "-o", tmp_path / "all")["skipped"] == [{"topic": "orders", "id": deleted["id"]}]
     [exported] = node.cloud("export", "--topic", deleted["id"], "-o", tmp_path / "deleted")["partitions"]
     assert (exported["topicId"], exported["endOffset"]) == (deleted["id"], 100)
+
+
+@pytest.mark.parametrize("is_uploaded", [False, True])
+@pytest.mark.parametrize("marker", ["commit", "abort", "earlier commit"])
+def test_a_restore_commits_a_transaction_everywhere_if_one_partition_has_its_commit(apus, tmp_path, marker, is_uploaded):
+    with new_node(apus, tmp_path, None, "apus.cloud.backup.interval.ms=100").start() as old:
+        debit = Transactional(old, new_topic(old, CLOUD | {"segment.ms": "100", "local.retention.ms": "1"} if is_uploaded else CLOUD))
+        debit.initialize()
+        credit = copy.copy(debit)
+        credit.topic = new_topic(old, CLOUD)
+        if marker == "earlier commit":
+            # The producer keeps its epoch, so the store looks as if this commit were that of the credit.
+            assert debit.add(debit.topic) == {debit.topic: NONE} and debit.produce(b"debit", version=11) == NONE
+            assert debit.end(True, version=4) == NONE
+            assert credit.add(credit.topic) == {credit.topic: NONE} and credit.produce(b"credit", version=11) == NONE
+        else:
+            assert (debit.produce(b"debit"), credit.produce(b"credit")) == (NONE, NONE)
+            assert debit.mark(debit.epoch + 1, commits=marker == "commit") == NONE
+        if is_uploaded:
+            old.await_cold(debit.topic, 2)
+        old.stop(signal.SIGKILL)
+
+        with StoreNode(apus, tmp_path / "new", old.store, prefix=old.prefix) as new:
+            new.cloud("restore", "--brokers", "0")
+            debit.cluster = credit.cluster = new.start()
+            wait_until(lambda: (debit.latest(), credit.latest()) == (2, 2), 20, "no transaction is open")
+            assert read(new, debit.topic) == ([] if marker == "abort" else [b"debit"])
+            assert read(new, credit.topic) == ([b"credit"] if marker == "commit" else [])

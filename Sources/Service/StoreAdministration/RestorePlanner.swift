@@ -5,7 +5,7 @@ import Groups
 import KafkaPrimitives
 import KafkaStoredMessages
 import Liveness
-import StateMachine
+package import StateMachine
 package import StoredObjects
 
 /// Makes the metadata and the offsets of groups with which a restored cluster begins. No side effects.
@@ -71,9 +71,11 @@ package struct RestorePlanner {
     /// - Parameters:
     ///   - metadataOffset: the last offset of the new metadata.
     ///   - offsets: the current backup of each partition of the internal topics that are kept.
-    package func plan(metadataOffset: Offset, offsets: [Backup], time: Timestamp, writer: NodeID) throws(DamagedObject)
-        -> Backup
-    {
+    ///   - commits: the producers whose open transaction in a topic is committed in another partition.
+    package func plan(
+        metadataOffset: Offset, offsets: [Backup], commits: [TopicID: Set<TransactionalProducer>] = [:],
+        time: Timestamp, writer: NodeID
+    ) throws(DamagedObject) -> Backup {
         var plan = Backup(
             .restore, metadataOffset: metadataOffset, metadataEpoch: try self.raised(self.old.lastEpoch), time: time,
             writer: writer)
@@ -87,6 +89,8 @@ package struct RestorePlanner {
         for (name, topic) in self.topics.sorted(by: { $0.key < $1.key }) {
             metadata += try self.records(
                 ofTopic: name, id: topic.id, configs: topic.configs, count: topic.partitionCount, epochMin: epochMin)
+            let keys = commits[topic.id, default: []].map { BinEntry.commitKey(of: $0.id, epoch: $0.epoch) }
+            metadata += keys.sorted().map { Self.config(BinEntry.resource(of: topic.id), $0, "true") }
         }
         plan.records = metadata.map { record in
             var writer = ByteWriter()

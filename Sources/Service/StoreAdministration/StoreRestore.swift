@@ -202,13 +202,14 @@ package struct StoreRestore {
             offsets += found.backup.map { [$0] } ?? []
             skipped += found.damage
         }
+        let commits = try PartialCommits.find(in: inventory, self.session)
         let retention = TopicRetention(self.configuration.topicDefaults)
         return try StoreFailure.catching {
             let planner = try RestorePlanner(
                 metadata: metadata, manifests: inventory.topics.flatMap(\.partitions).map(\.manifest), brokers: brokers,
                 retention: retention)
             let plan = try planner.plan(
-                metadataOffset: metadataOffset(metadata.metadataOffset), offsets: offsets, time: now,
+                metadataOffset: metadataOffset(metadata.metadataOffset), offsets: offsets, commits: commits, time: now,
                 writer: self.configuration.nodeID)
             _ = try self.summary(of: plan)
             return (plan, metadata.time, skipped)
