@@ -30,7 +30,7 @@ extension BrokerConfigs {
             "The id of the cluster's object store. The brokers set it, and refuse a store that does not have it."),
         ConfigKey(
             "apus.cloud.restored.producer.id", .long, nil, valid: .atLeast(0), .low, update: .clusterWide,
-            "Set by apus cloud restore: open transactions of lower producer ids are aborted."),
+            "Set by apus cloud restore: open transactions of lower producer ids are ended."),
         ConfigKey(
             "apus.account.*.allow.addresses", .list, "", valid: .list(), .medium, update: .clusterWide,
             "The networks from which a user and its sub-accounts may connect; * is the name of the user."),
