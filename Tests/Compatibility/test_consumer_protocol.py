@@ -263,3 +263,16 @@ def test_a_live_group_changes_hands(apus, tmp_path, first):
         consumer.close()
     finally:
         node.stop()
+
+
+def test_a_static_member_that_has_closed_is_described_as_stopped(cluster):
+    topic, group = new_topic(cluster), f"c-{uuid.uuid4().hex[:8]}"
+    shell = Shell(cluster.program, "-b", cluster.plain)
+    consumer = make_consumer(cluster, group, **{"group.instance.id": "kept"})
+    consumer.subscribe([topic])
+    poll_until([consumer], lambda: numbers(consumer) == [0, 1, 2], 30, "it has all partitions")
+    assert "member has stopped" not in shell.run(f"groups describe --group {group}").stdout
+
+    consumer.close()
+
+    wait_until(lambda: shell.run(f"groups describe --group {group}").stdout.count("member has stopped") == 3, 20, "it is noted")

@@ -30,6 +30,8 @@ package struct DescribedGroup: Hashable, Sendable {
         package var partitions: [TopicPartition]
         /// Only in a streams group. `partitions` are those that the active tasks read.
         package var tasks: Tasks?
+        /// A static member of the consumer protocol has closed, and keeps its partitions until its session ends.
+        package var hasStopped = false
 
         package init(
             id: String, instanceID: String?, clientID: String, host: String, partitions: [TopicPartition]
@@ -322,11 +324,13 @@ extension Admin {
 extension DescribedGroup {
     fileprivate init(_ group: ConsumerGroupDescribeResponse.DescribedGroup, coordinator: NodeID) {
         let members = group.members.map { member in
-            DescribedGroup.Member(
+            var described = DescribedGroup.Member(
                 id: member.memberId, instanceID: member.instanceId, clientID: member.clientId, host: member.clientHost,
                 partitions: member.assignment.topicPartitions.flatMap { topic in
                     topic.partitions.map { TopicPartition(topic: topic.topicName, partition: $0) }
                 }.sorted())
+            described.hasStopped = member.memberEpoch == -2
+            return described
         }
         self.init(
             id: group.groupId, kind: .consumer, state: group.groupState, protocolType: "consumer",

@@ -352,7 +352,7 @@ package struct ClusterChecks {
                     value: "\(group.rebalances) rebalances in 10 minutes",
                     cause: "The last one: \(group.lastRebalance ?? "its cause is unknown").",
                     remedy:
-                        "Find out why that member restarts or stalls. Raise max.poll.interval.ms if it is slow, or set "
+                        "Find out why members restart or stall. Raise max.poll.interval.ms if they are slow, or set "
                         + "group.instance.id.")
                 seen.group = group.id
                 return seen

@@ -32,7 +32,7 @@ struct MarkerSender: Sendable {
         case .abortWithNewProducerID(let id): self.abort(id, in: shard)
         case .reportStuck(let id, let partition, let error):
             self.services.log.warn(
-                "a partition rejects a transaction marker; the transactional id is blocked until its coordinator moves",
+                "a partition rejects a transaction marker; unless its coordinator has moved, the id is blocked",
                 [
                     "transactionalId": LogValue(id), "partition": LogValue(partition), "error": LogValue(error),
                 ])

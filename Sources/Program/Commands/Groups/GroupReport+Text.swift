@@ -67,6 +67,7 @@ extension GroupReport {
         if !row.hasLeader { return "no leader" }
         if row.end < 0 { return "partition does not exist" }
         var notes = row.owner == nil ? ["no member"] : []
+        if row.owner?.hasStopped == true { notes.append("member has stopped") }
         if let time = row.unownedSince.flatMap({ PartitionLag.age(of: $0, now: self.now) }) {
             notes.append("last commit \(Self.duration(time)) ago")
         }

@@ -35,7 +35,7 @@ extension GroupsView.Group {
         self.isConnect = summary.protocolType == "connect"
         self.isReady = summary.state != "NotReady"
         (self.members, self.rebalances) = (summary.members, summary.rebalances)
-        self.lastRebalance = summary.lastRebalance?.reason
+        self.lastRebalance = summary.lastRebalance.map { $0.reason.isEmpty ? $0.cause : "\($0.cause) (\($0.reason))" }
         self.hasAllPositions = summary.hasAllPositions
         self.leftTopics = Set(summary.leftTopics)
     }
