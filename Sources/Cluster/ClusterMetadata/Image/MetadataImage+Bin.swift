@@ -9,9 +9,10 @@ extension MetadataImage {
         !self.binnedTopics(named: name, since: self.topicIDs[name] == nil ? nil : time).isEmpty
     }
 
-    /// The topics in the bin that had this name, and were deleted at `time` or later.
+    /// The topics in the bin that had this name, and were deleted at `time` or later. A topic whose deletion was cut
+    /// short has an entry too, but is not among them.
     package func binnedTopics(named name: String, since time: Timestamp?) -> [TopicID] {
-        self.deletionTimes[name]?.filter { $0.value >= time ?? $0.value }.keys.sorted() ?? []
+        self.deletionTimes[name]?.filter { $0.value >= time ?? $0.value }.keys.filter(self.isBinned).sorted() ?? []
     }
 
     /// Whether a transaction was committed that was open in a topic at its deletion, or at the restore of the cluster. No

@@ -1,6 +1,7 @@
 import ApusCore
 import ClusterMetadata
 import Controller
+import KafkaPrimitives
 import KafkaProtocol
 import KafkaStoredMessages
 import Quotas
@@ -118,6 +119,19 @@ struct BinTests {
         request.topicNames = ["t"]
         try test.run(version: 5) { $0.deleteTopics(request, context: $1) }
         #expect(test.image.isBinned(id) && !test.image.owesCommit(of: 7, epoch: 3, to: id))
+    }
+
+    @Test("A topic whose deletion has stored only its entry is not in the bin for transactions")
+    func interruptedDeletion() throws {
+        var test = try Self.cluster()
+        let id = try test.createAndDelete("t")
+        let entry = try #require(test.image.bin[id])
+        #expect(test.image.binnedTopics(named: "t", since: entry.time) == [id])
+        #expect(try test.ask(.restore, "t", id) == [.noError])
+        var image = test.image
+        let record = BinEntry.resource(of: id).record(key: BinEntry.key, value: entry.hexadecimal)
+        try image.apply(.config(record), at: entry.offset + 1000, epoch: image.lastEpoch)
+        #expect(image.bin[id] == entry && image.binnedTopics(named: "t", since: entry.time).isEmpty)
     }
 
     @Test("A full bin loses the oldest entries of the account that has the most")
