@@ -243,6 +243,22 @@ def test_a_commit_that_a_deletion_interrupts_reaches_the_undeleted_topic(own_clu
     assert client.aborted(0) == []
 
 
+def test_a_later_commit_does_not_commit_what_was_aborted_in_the_bin(cluster, client):
+    shell = Shell(cluster.program, "-b", cluster.plain)
+    client.initialize()
+    assert client.produce(b"aborted") == NONE
+    shell.run(f"topics delete -t {client.topic}")
+    assert client.end(False) == (NONE, (client.id, 1))
+    client.epoch = 1
+    assert client.end(False) == (NONE, (client.id, 2)), "the abort is complete"
+    shell.run(f"topics undelete -t {client.topic}")
+
+    # Such a marker is meant for a namesake, if `undelete --replace` interrupts the commit.
+    wait_until(lambda: client.mark(3, commits=True, coordinator_epoch=1000) == NONE, 30, "the topic takes the marker")
+    wait_until(lambda: client.latest() >= 2, 20, "the transaction has ended")
+    assert client.aborted(0) == [0]
+
+
 def test_timeout(client):
     """A commit is fenced. With version 5, an abort returns the next epoch."""
     client.initialize(timeout=1000)

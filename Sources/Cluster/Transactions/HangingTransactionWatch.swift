@@ -53,7 +53,7 @@ package struct HangingTransactionWatch: Sendable {
     package struct Verdict: Hashable, Sendable {
         /// The transaction is found to be hanging for the first time.
         package var isNew = false
-        /// The transaction must be aborted.
+        /// The transaction must be ended.
         package var isExpired = false
 
         package init(isNew: Bool = false, isExpired: Bool = false) {

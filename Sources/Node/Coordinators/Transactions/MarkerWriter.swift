@@ -89,12 +89,15 @@ struct MarkerWriter: Sendable {
         case .here(let replica): partition = replica
         case .missing(let error): return completed(error)
         }
-        // Such a transaction takes no more records, so even the abort of a later transaction ends only this one.
-        if !marker.isCommit, partition.owesCommit(to: marker.producer.id, self.services.metadata.current.image) {
-            marker.isCommit = true
+        let image = self.services.metadata.current.image
+        marker.isCommit = partition.commits(marker.producer, asAsked: marker.isCommit, image)
+        if marker.isCommit != order.marker.isCommit {
             self.services.log.info(
-                "committing instead of aborting a transaction, because its other partitions have committed it",
-                ["partition": LogValue(name), "producer": LogValue(marker.producer.id)])
+                "ending a transaction from before an undelete or a restore as in its other partitions",
+                [
+                    "partition": LogValue(name), "producer": LogValue(marker.producer.id),
+                    "outcome": LogValue(marker.isCommit ? "commit" : "abort"),
+                ])
         }
         let confined = loop.confined
         let batch: LeaderBatch

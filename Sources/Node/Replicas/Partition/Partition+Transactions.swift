@@ -56,14 +56,18 @@ extension Partition {
         }
     }
 
-    /// Whether the producer's open transaction is from before an undelete or a restore, and was committed elsewhere.
-    package func owesCommit(to producer: ProducerID, _ image: MetadataImage) -> Bool {
-        let isRestored = producer < image.firstRestoredProducerID ?? 0
+    /// Whether a marker must commit the producer's open transaction.
+    ///
+    /// One from before an undelete or a restore takes no more records, and may get the marker of a later transaction. So
+    /// the metadata decides, unless the marker is a commit whose epoch fits the records.
+    package func commits(_ producer: TransactionalProducer, asAsked isCommit: Bool, _ image: MetadataImage) -> Bool {
+        let isRestored = producer.id < image.firstRestoredProducerID ?? 0
         let entry = self.withState { state in
-            isRestored || state.hasBinnedTransaction(of: producer) ? state.log.producerStates[producer] : nil
+            isRestored || state.hasBinnedTransaction(of: producer.id) ? state.log.producerStates[producer.id] : nil
         }
-        guard let entry, entry.transactionFirstOffset != nil else { return false }
-        return image.owesCommit(of: producer, epoch: entry.epoch, to: self.id.topicID)
+        guard let entry, entry.transactionFirstOffset != nil else { return isCommit }
+        if isCommit, Int(producer.epoch.rawValue) <= Int(entry.epoch.rawValue) + 1 { return true }
+        return image.owesCommit(of: producer.id, epoch: entry.epoch, to: self.id.topicID)
     }
 
     /// The transactions of a mirror are ended by its source.
