@@ -249,7 +249,7 @@ def test_an_export_says_which_of_two_topics_with_one_name_it_took(apus, tmp_path
 
 
 @pytest.mark.parametrize("is_uploaded", [False, True])
-@pytest.mark.parametrize("marker", ["commit", "abort", "earlier commit"])
+@pytest.mark.parametrize("marker", ["commit", "abort", "earlier commit", "later commit"])
 def test_a_restore_commits_a_transaction_everywhere_if_one_partition_has_its_commit(apus, tmp_path, marker, is_uploaded):
     with new_node(apus, tmp_path, None, "apus.cloud.backup.interval.ms=100").start() as old:
         debit = Transactional(old, new_topic(old, CLOUD | {"segment.ms": "100", "local.retention.ms": "1"} if is_uploaded else CLOUD))
@@ -264,13 +264,17 @@ def test_a_restore_commits_a_transaction_everywhere_if_one_partition_has_its_com
         else:
             assert (debit.produce(b"debit"), credit.produce(b"credit")) == (NONE, NONE)
             assert debit.mark(debit.epoch + 1, commits=marker == "commit") == NONE
+        if marker == "later commit":
+            # A producer that keeps its epoch ends its next transaction, which has no records here.
+            assert debit.mark(debit.epoch + 1, commits=True, transaction_version=0) == NONE
+        end = 3 if marker == "later commit" else 2
         if is_uploaded:
-            old.await_cold(debit.topic, 2)
+            old.await_cold(debit.topic, end)
         old.stop(signal.SIGKILL)
 
         with StoreNode(apus, tmp_path / "new", old.store, prefix=old.prefix) as new:
             new.cloud("restore", "--brokers", "0")
             debit.cluster = credit.cluster = new.start()
-            wait_until(lambda: (debit.latest(), credit.latest()) == (2, 2), 20, "no transaction is open")
-            assert read(new, debit.topic) == ([] if marker == "abort" else [b"debit"])
+            wait_until(lambda: (debit.latest(), credit.latest()) == (end, 2), 20, "no transaction is open")
+            assert read(new, debit.topic) == ([] if marker in ("abort", "later commit") else [b"debit"])
             assert read(new, credit.topic) == ([b"credit"] if marker == "commit" else [])

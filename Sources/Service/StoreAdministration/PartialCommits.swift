@@ -98,16 +98,19 @@ struct PartialCommits {
         self.committed[header.producerID] = max(epoch, self.committed[header.producerID] ?? epoch)
     }
 
-    /// Whether the producer's last batch in the segments is a marker that commits its transaction.
+    /// Whether the producer's last records in the segments are of its transaction, and the marker after them commits it.
     private func segmentsCommit(_ producer: TransactionalProducer, in log: Log) throws -> Bool {
         guard let entry = log.producers[producer.id], Self.follows(entry.epoch, producer.epoch), entry.batches.isEmpty
         else { return false }
+        var isCommitted = false
         for segment in log.manifest.segments.reversed() {
             let key = segment.key(of: log.manifest.partition)
-            guard let object = try self.session.get(key) else { continue }
+            guard let object = try self.session.get(key) else { return false }
             let batches = RecordBatchSequence(try segment.batches(in: object, key: key))
-            guard let last = batches.reversed().first(where: { $0.header.producerID == producer.id }) else { continue }
-            return try last.header.isControl && last.header.producerEpoch == entry.epoch && self.isCommit(last)
+            for batch in batches.reversed() where batch.header.producerID == producer.id {
+                guard batch.header.isControl else { return isCommitted && batch.header.producerEpoch == producer.epoch }
+                isCommitted = try batch.header.producerEpoch == entry.epoch && self.isCommit(batch)
+            }
         }
         return false
     }
