@@ -910,7 +910,7 @@ let targets: [Target] =
                 "Inspector",
                 [
                     "ApusCore", "Configuration", "EventLoop", "FileSystem", "Inspection", "Networking", "Serving",
-                    "Telemetry",
+                    "Telemetry", "BrokerReports", "Lag",
                 ]),
             .testTarget(
                 name: "ReleasedValueTests",
