@@ -196,7 +196,8 @@ def test_the_size_limit_of_a_group_applies_after_the_compression(single, codec):
     node.kill()
     node.start()
     wait_until(lambda: lead_or_none(node.port), 20, "the node serves again")
-    assert bytes(sync(node.port, member).assignment) == assignment
+    # While the coordinator loads, it answers REBALANCE_IN_PROGRESS.
+    wait_until(lambda: bytes(sync(node.port, member).assignment) == assignment, 20, "the stored assignment is returned")
 
 
 def test_a_group_that_is_larger_than_a_segment_is_logged_with_the_remedy(single):
