@@ -103,6 +103,12 @@ def described(side):
     for subtopology in (group["Topology"] or {}).get("Subtopologies", []):
         for topic in subtopology["RepartitionSourceTopics"] + subtopology["StateChangelogTopics"]:
             del topic["Partitions"]
+    # Kafka 4.3.1 omits the tasks that a member has yet to give up.
+    for member in group["Members"]:
+        target = {tasks["SubtopologyId"]: tasks["Partitions"] for tasks in member["TargetAssignment"]["ActiveTasks"]}
+        member["Assignment"]["ActiveTasks"] = {
+            (tasks["SubtopologyId"], index) for tasks in member["Assignment"]["ActiveTasks"] for index in tasks["Partitions"]
+            if index in target.get(tasks["SubtopologyId"], [])}
     return group | {"Members": sorted(group["Members"], key=lambda member: member["MemberId"]), "ErrorMessage": None}
 
 
