@@ -119,6 +119,13 @@ package final class DiskTampering {
         self.unexplained = self.unexplained.filter { isKept($0.key) }
     }
 
+    /// A fault has changed a file that had the content `former`.
+    func changed(_ path: String, from former: [UInt8]) {
+        for (folder, content) in self.unexplained where path.hasPrefix(folder) && content == former {
+            self.unexplained[folder] = self.disk.content(of: path)
+        }
+    }
+
     /// A power loss may change segments that were not flushed.
     func lostPower() { self.unexplained = [:] }
 

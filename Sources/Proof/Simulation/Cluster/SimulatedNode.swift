@@ -398,6 +398,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         var damaged = Array(content[positions])
         damaged[bit.offset - positions.lowerBound] ^= bit.mask
         self.disk.corrupt(path, at: bit.offset, flipping: bit.mask)
+        self.tampering.changed(path, from: content)
         self.rottenBatches.append(
             RottenBatch(path: path, positions: positions, original: Array(content[positions]), damaged: damaged))
         self.world.note(.fault, "\(self.machine.name) has a changed bit in \(path) at \(bit.offset)")

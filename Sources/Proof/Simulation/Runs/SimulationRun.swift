@@ -141,7 +141,7 @@ package final class SimulationRun {
     private func addStorage(jobTopics: [WorkloadTopic]) {
         if let store = self.watch.store {
             self.storageKinds = self.scenario.storageKinds
-            self.workloads.append(StorageWorkload(store, memory: self.watch.memory))
+            self.workloads.append(StorageWorkload(store, watch: self.watch))
             var others = [self.scenario.transactionTopic]
             if self.scenario.isTogether { others += self.scenario.topics + self.scenario.compactedTopics + jobTopics }
             if self.scenario.isTogether || !self.scenario.tableTopics.isEmpty {

@@ -42,6 +42,14 @@ package final class ClusterWatch {
         if let store = self.store { self.watch(store) }
     }
 
+    /// Whether a topic may wait in the bin for longer than a simulation does: a node's clock has yet to reach its deletion.
+    func isHeldInBin(_ topic: TopicID) -> Bool {
+        guard self.cluster.hasClockJumped, self.memory.metadata.isBinned(topic),
+            let entry = self.memory.metadata.bin[topic]
+        else { return false }
+        return self.cluster.running.contains { ($0.host?.wallClock ?? entry.time) < entry.time }
+    }
+
     /// New instances of the checks that apply to every simulation.
     package static func allChecks() -> [any Check] {
         [QuorumCheck(), LeadershipCheck(), ReplicationCheck(), ClientCheck(), RecoveryCheck()]

@@ -8,12 +8,14 @@ import StoredObjects
 final class StorageWorkload: Workload {
     let name = "store"
     private let store: ObservedStore
-    private let memory: ClusterMemory
+    private let watch: ClusterWatch
 
-    init(_ store: ObservedStore, memory: ClusterMemory) {
+    init(_ store: ObservedStore, watch: ClusterWatch) {
         self.store = store
-        self.memory = memory
+        self.watch = watch
     }
+
+    private var memory: ClusterMemory { self.watch.memory }
 
     func begin() {}
 
@@ -42,14 +44,16 @@ final class StorageWorkload: Workload {
         case .notice: return true
         case .identity, nil: return false
         case .partition(let id, _, let object):
-            guard self.memory.metadata.topic(id: id.topicID) != nil else { return true }
+            guard self.memory.metadata.topic(id: id.topicID) != nil else { return !self.watch.isHeldInBin(id.topicID) }
             guard !self.store.isLatecomer(key), let manifest = try self.manifestOfLeader(id) else {
                 return false
             }
             return manifest.id != object && !manifest.segments.contains { $0.id == object }
                 && !manifest.pages.contains { $0.id == object }
         case .writeAheadObject:
-            for chunk in try self.store.chunks(of: key) where self.memory.metadata.partition(chunk.partition) != nil {
+            let chunks = try self.store.chunks(of: key)
+            if chunks.contains(where: { self.watch.isHeldInBin($0.partition.topicID) }) { return false }
+            for chunk in chunks where self.memory.metadata.partition(chunk.partition) != nil {
                 guard let manifest = try self.manifestOfLeader(chunk.partition),
                     manifest.id.epoch > chunk.epoch || manifest.endOffset >= chunk.offsets.upperBound
                 else { return false }

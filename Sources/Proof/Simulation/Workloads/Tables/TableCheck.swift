@@ -17,7 +17,7 @@ final class TableCheck {
     private let store: ObservedStore
     private var topicID: TopicID?
     private var table: ObservedTable
-    private(set) var garbage: TableGarbage
+    private var garbage: TableGarbage
     private var positions: [PartitionIndex: TablePosition] = [:]
     /// Whether the last comparison left out records that were never observed.
     private(set) var isBlind = false
@@ -35,6 +35,9 @@ final class TableCheck {
     }
 
     var invariant: Invariant { self.isKeyed ? .newestRows : .sameRows }
+
+    /// Describes a file that the brokers have yet to delete; nil if there is none.
+    var leftover: String? { self.garbage.complaint(isHeld: self.watch.isHeldInBin) }
 
     /// Describes committed records that the table has yet to reach; nil if there are none, or if it is frozen.
     var backlog: String? {
@@ -74,11 +77,11 @@ final class TableCheck {
     private func look() {
         let current = self.watch.memory.metadata.topic(named: self.topic)
         if current?.id != self.topicID {
+            if let former = self.topicID { self.garbage.topicDeleted(former) }
             self.topicID = current?.id
             self.table = ObservedTable(self.store.objects)
             self.positions = [:]
             self.isBlind = false
-            self.garbage.topicDeleted()
         }
         guard let topic = current else { return }
         let served: [TableSummary] = self.watch.cluster.running.compactMap { $0.node?.tables?.summaries[topic.id] }

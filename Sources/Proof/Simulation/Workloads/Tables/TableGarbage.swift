@@ -9,7 +9,7 @@ struct TableGarbage {
     /// The keys of the table at the last look.
     private var listed: [String] = []
     private var unused: String?
-    private var dropped: [String] = []
+    private var dropped: [(topic: TopicID, key: String)] = []
 
     /// The snapshots from a clock that was further ahead keep their files for longer than a simulation waits.
     private static let leadMillisecondsMax: Int64 = 5000
@@ -19,9 +19,10 @@ struct TableGarbage {
     }
 
     /// Describes a file that is left; nil if there is none.
-    var complaint: String? {
+    func complaint(isHeld: (TopicID) -> Bool) -> String? {
         if let key = self.unused { return "the store still has \(key), which the current snapshot does not need" }
-        let key: String? = self.dropped.first { !self.store.deletedTableKeys.contains($0) }
+        let key: String? = self.dropped.first { !self.store.deletedTableKeys.contains($0.key) && !isHeld($0.topic) }?
+            .key
         return key.map { "the store still has \($0), whose topic was deleted" }
     }
 
@@ -42,8 +43,8 @@ struct TableGarbage {
         self.unused = others.first
     }
 
-    mutating func topicDeleted() {
-        self.dropped += self.listed
+    mutating func topicDeleted(_ topic: TopicID) {
+        self.dropped += self.listed.map { (topic, $0) }
         self.listed = []
         self.unused = nil
     }

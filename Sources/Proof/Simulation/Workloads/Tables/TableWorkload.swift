@@ -61,7 +61,7 @@ package final class TableWorkload: Workload {
         guard self.requests.isQuiet, self.writers.allSatisfy({ $0.isQuiet }) else {
             return "a client of the tables has no response"
         }
-        return self.checks.compactMap { $0.backlog ?? $0.garbage.complaint }.first
+        return self.checks.compactMap { $0.backlog ?? $0.leftover }.first
     }
 
     private func act(_ admin: AdminClient) {
