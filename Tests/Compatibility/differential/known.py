@@ -502,7 +502,8 @@ def static_member_again(difference: Difference) -> bool:
 def has_unfit_assignment(difference: Difference) -> bool:
     """Whether the members that Kafka describes have other partitions than those of their topics."""
     counts = {topic: 2 + index for index, topic in enumerate(TOPICS)}
-    if any(step.api in ("CreatePartitions", "DeleteTopics") for step in difference.run.steps):
+    changes = [kafka for step, kafka, _ in difference.run.ended if step.api in ("CreatePartitions", "DeleteTopics")]
+    if any(result["ErrorCode"] == 0 for kafka in changes for result in kafka.get("Results", kafka.get("Responses", []))):
         return True
     subscribed, assigned = set(), set()
     for member in difference.responses[0]["Groups"][0]["Members"]:
@@ -529,7 +530,8 @@ def outdated_assignment(difference: Difference) -> bool:
     is_restart = last.api == "JoinGroup" and last.fields.get("GroupInstanceId") and not last.fields["MemberId"]
     if is_restart and len({protocol["Metadata"] for fields in joins for protocol in fields["Protocols"]}) > 1:
         return True
-    return last.api in ("JoinGroup", "SyncGroup") and has_unfit_assignment(difference)
+    is_known = last.api == "JoinGroup" and (is_restart or last.fields["MemberId"])
+    return bool(is_known or last.api == "SyncGroup") and has_unfit_assignment(difference)
 
 
 @known(ends_run=True)

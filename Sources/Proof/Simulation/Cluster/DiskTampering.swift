@@ -121,8 +121,10 @@ package final class DiskTampering {
 
     /// A fault has changed a file that had the content `former`.
     func changed(_ path: String, from former: [UInt8]) {
-        for (folder, content) in self.unexplained where path.hasPrefix(folder) && content == former {
-            self.unexplained[folder] = self.disk.content(of: path)
+        for (folder, content) in self.unexplained where content == former {
+            // A new replica in the same folder may have the same bytes.
+            let isOriginal = path.hasPrefix(folder + "/") && !self.hasTopicID(folder)
+            if isOriginal || path.hasPrefix(folder + ".") { self.unexplained[folder] = self.disk.content(of: path) }
         }
     }
 
@@ -131,14 +133,18 @@ package final class DiskTampering {
 
     private func text(of path: String) -> String { String(decoding: self.disk.content(of: path) ?? [], as: UTF8.self) }
 
+    private func hasTopicID(_ folder: String) -> Bool {
+        let metadata = self.text(of: "\(folder)/partition.metadata")
+        return KafkaUUID(String(metadata.dropFirst("version: 0\ntopic_id: ".count))) != nil
+    }
+
     /// A segment with records in a current partition directory with a topic id.
     private func segment(in directory: String, _ random: inout SeededRandom) -> String? {
         let segments = self.disk.files(under: directory + "/").filter { path in
             let folder = FileSystemPort.parent(of: path)
             guard path.hasSuffix(".log"), folder.last?.isNumber == true else { return false }
-            let metadata = self.text(of: "\(folder)/partition.metadata")
             return !folder.hasSuffix("__cluster_metadata-0") && self.disk.content(of: path)?.isEmpty == false
-                && KafkaUUID(String(metadata.dropFirst("version: 0\ntopic_id: ".count))) != nil
+                && self.hasTopicID(folder)
         }
         return segments.randomElement(using: &random)
     }

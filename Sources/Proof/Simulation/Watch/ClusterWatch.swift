@@ -42,12 +42,12 @@ package final class ClusterWatch {
         if let store = self.store { self.watch(store) }
     }
 
-    /// Whether a topic may wait in the bin for longer than a simulation does: a node's clock has yet to reach its deletion.
+    /// Whether a topic may wait in the bin for longer than a simulation does: the controller's clock is behind its deletion.
     func isHeldInBin(_ topic: TopicID) -> Bool {
         guard self.cluster.hasClockJumped, self.memory.metadata.isBinned(topic),
-            let entry = self.memory.metadata.bin[topic]
+            let entry = self.memory.metadata.bin[topic], let time = self.cluster.activeController?.host?.wallClock
         else { return false }
-        return self.cluster.running.contains { ($0.host?.wallClock ?? entry.time) < entry.time }
+        return time < entry.time
     }
 
     /// New instances of the checks that apply to every simulation.
