@@ -1,5 +1,4 @@
 import ApusCore
-import ClusterMetadata
 
 extension SeedPlan {
     /// One seed of five has a share group that reads all topics.
@@ -46,12 +45,8 @@ extension SeedPlan {
             "share.coordinator.state.topic.prune.interval.ms": Bool.random(using: &random) ? 500 : 300_000,
         ]
         self.shape.properties.merge(properties.mapValues { "\($0)" }) { old, _ in old }
-        // A member joins with one batch, which grows with the topics to over 1,000 bytes and must fit into a segment.
-        let key = "internal.segment.bytes"
-        for (index, topic) in self.compactedTopics.enumerated()
-        where topic.name == InternalTopic.offsets && topic.settings[key] == "1000" {
-            self.compactedTopics[index].settings[key] = "2000"
-        }
+        // A member joins with one batch, which grows with the topics.
+        self.makeRoomForGroupBatches()
     }
 
     /// The topics of the share group.

@@ -373,6 +373,17 @@ package struct SeedPlan: Sendable {
             WorkloadTopic(
                 name: "__consumer_offsets", partitionCount: count, replicationFactor: replication, settings: settings,
                 discipline: .idempotent))
+        // A conversion writes all members in one batch.
+        if self.groupProtocol == .consumer { self.makeRoomForGroupBatches() }
+    }
+
+    /// For groups whose batches exceed 1,000 bytes. Each batch must fit into a segment.
+    mutating func makeRoomForGroupBatches() {
+        let key = "internal.segment.bytes"
+        for (index, topic) in self.compactedTopics.enumerated()
+        where topic.name == InternalTopic.offsets && topic.settings[key] == "1000" {
+            self.compactedTopics[index].settings[key] = "2000"
+        }
     }
 
     /// The topic for transactional producers.
