@@ -55,8 +55,7 @@ package struct BrokerParts: Sendable {
         let incarnationID = KafkaUUID.random(using: &random)
         let access = try Self.accessToBrokers(of: node)
         let records = RecordParts(node, channel: channel, random: &random)
-        let replication = records.replication
-        let threads = records.threads
+        let (replication, threads) = (records.replication, records.threads)
         let producerIDs = ProducerIDBlocks(
             controller: channel, brokerID: configuration.nodeID, brokerEpoch: replication.brokerEpoch)
         // A second connection to the controller, for the requests of clients.

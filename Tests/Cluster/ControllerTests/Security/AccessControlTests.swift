@@ -76,7 +76,7 @@ import Testing
         #expect(test.image.accessControl.entries.count == 2)
     }
 
-    @Test("A denial is refused if its host is no address", arguments: ["db.example", ""])
+    @Test("A denial is refused if its host is not an address", arguments: ["db.example", ""])
     func aDenialNeedsAnAddress(host: String) throws {
         var test = try TestController()
         var (denial, grant) = (Self.creation("orders", permission: 2), Self.creation("orders", permission: 3))
