@@ -547,7 +547,8 @@ def overtaken_member(difference: Difference) -> bool:
     if difference.step.api == "SyncGroup" and codes == [INCONSISTENT_GROUP_PROTOCOL, REBALANCE_IN_PROGRESS]:
         return has_both_protocols(difference) or any(step.api == "LeaveGroup" for step in difference.run.steps)
     is_of_member = difference.step.api.endswith("GroupHeartbeat") or difference.step.api == "OffsetCommit"
-    return is_of_member and (set(difference.kafka), set(difference.apus)) == ({GROUP_ID_NOT_FOUND}, {UNKNOWN_MEMBER_ID})
+    is_error = is_of_member and difference.field.endswith("ErrorCode")
+    return is_error and (set(difference.kafka), set(difference.apus)) == ({GROUP_ID_NOT_FOUND}, {UNKNOWN_MEMBER_ID})
 
 
 def added_partitions(run) -> set[tuple[str, str]]:
