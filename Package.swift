@@ -127,7 +127,7 @@ func room(_ name: String, _ targets: [Target]) -> [Target] {
 }
 
 let targets: [Target] =
-    [target("ApusCore")]
+    [target("ApusCore")] + room("Proof", [target("TestSupport")])
     + room(
         "System",
         [
@@ -174,7 +174,7 @@ let targets: [Target] =
                 ["ApusCore", "AvroFormat", "JSONSchemaFormat", "KafkaPrimitives", "ProtobufFormat", "SchemaLanguage"]),
             target("KafkaProtocol", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("KafkaStoredMessages", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
-            target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema"]),
+            target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema", "TestSupport"]),
             target("YAML", ["CYAML"]),
             target("TimeZones", ["ApusCore"]),
             target("ConfigValues", ["ApusCore", "JavaPatterns", "TimeZones"]),
@@ -631,7 +631,6 @@ let targets: [Target] =
             preloaded("CSourceAddress"),
             .executableTarget(name: "FaultClockProbe"),
             .executableTarget(name: "FaultDiskProbe"),
-            target("TestSupport"),
             target(
                 "KafkaClientTestSupport",
                 ["ApusCore", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "Networking"]),
@@ -737,14 +736,15 @@ let targets: [Target] =
             tests(
                 "TableRows",
                 ["ApusCore", "KafkaPrimitives", "KafkaRecords", "Parquet", "SchemaFormats", "SchemaLanguage"]),
-            tests("MessageSchema", ["generate-messages"]),
+            tests("MessageSchema", ["generate-messages", "TestSupport"]),
             tests(
-                "KafkaProtocol", ["ApusCore", "KafkaPrimitives", "MessageSchema", "MessageSchemaTestSupport"],
+                "KafkaProtocol",
+                ["ApusCore", "KafkaPrimitives", "MessageSchema", "MessageSchemaTestSupport", "TestSupport"],
                 resources: [.copy("Golden")]),
             tests(
                 "KafkaStoredMessages", ["ApusCore", "KafkaPrimitives", "MessageSchema", "MessageSchemaTestSupport"],
                 resources: [.copy("Golden")]),
-            tests("Configuration", ["ApusCore"], resources: [.copy("Fixtures")]),
+            tests("Configuration", ["ApusCore", "TestSupport"], resources: [.copy("Fixtures")]),
             tests("KafkaRecords", ["ApusCore", "KafkaPrimitives", "TestSupport"], resources: [.copy("Golden")]),
             tests("Parquet", ["ApusCore", "KafkaPrimitives"]),
             tests("TimeZones", ["ApusCore"]),
@@ -935,7 +935,7 @@ let targets: [Target] =
                     "ApusCore", "EventLoop", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
                     "Networking", "RecordsAPI", "SASL", "ClusterMetadata", "Iceberg", "Inspection", "S3Store",
                     "TableAPI", "Tables",
-                    "KafkaRecords", "Simulation",
+                    "KafkaRecords", "Simulation", "TestSupport",
                 ], swiftSettings: settings),
             tests(
                 "StoreAdministration",

@@ -54,7 +54,7 @@ package struct JSONSchema: ParsedSchema {
     }
 
     /// An open object has every name.
-    package func hasField(at path: [String]) -> Bool { PathCheck.allows(path, in: self.document.root) }
+    package func hasField(at path: [String]) -> Bool { JSONPathCheck.allows(path, in: self.document.root) }
 
     /// It prefers the `examples` and defaults of the schema. Null if no valid value is found.
     package func example(of message: MessagePath) -> ExactJSON {
@@ -91,7 +91,7 @@ package struct JSONSchema: ParsedSchema {
     ///   of references or an unusable pattern.
     package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
         let bytes = try Payload.bytes(of: value)
-        try Validator().validate(value, against: self.document.root)
+        try ValueValidator().validate(value, against: self.document.root)
         return bytes
     }
 }

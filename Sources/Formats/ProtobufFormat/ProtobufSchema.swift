@@ -124,7 +124,7 @@ package struct ProtobufSchema: ParsedSchema {
     )
         throws(SchemaError)
     {
-        var decoder = RecordDecoder(pool: self.makeRecordPool(), style: style, outputStart: writer.bytes.count)
+        var decoder = MessageDecoder(pool: self.makeRecordPool(), style: style, outputStart: writer.bytes.count)
         try decoder.decode([.bytes(payload)], as: try self.type(at: message), into: &writer)
     }
 

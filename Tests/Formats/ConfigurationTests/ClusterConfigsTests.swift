@@ -1,14 +1,12 @@
 import ApusCore
 import Configuration
 import Foundation
+import TestSupport
 import Testing
 
 @Suite("Ready cluster configurations")
 struct ClusterConfigsTests {
-    private static let folder = URL(fileURLWithPath: #filePath)
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent()
-        .appendingPathComponent("cluster-configs")
+    private static let folder = Repository.root.appendingPathComponent("cluster-configs")
 
     private static func load(_ cluster: String) throws -> [BrokerConfiguration] {
         let folder = Self.folder.appendingPathComponent(cluster)

@@ -1,12 +1,12 @@
 import Configuration
 import Foundation
+import TestSupport
 import Testing
 
 struct ConfigurationPageTests {
     @Test("docs/configuration.md matches the declarations")
     func page() throws {
-        let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent("docs/configuration.md")
+        let file = Repository.root.appendingPathComponent("docs/configuration.md")
         let written = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
         let made = ConfigurationPage.text.split(separator: "\n")
         let changed = made.filter { !written.contains($0) } + written.filter { !made.contains($0) }

@@ -80,7 +80,7 @@ struct ValidationTests {
             try ExactJSON(Array(json($0).utf8), else: .invalidData)
         }
         var comparedCount = 0
-        for text in Self.cases.map({ json($0.0) }) + CompatibilityTests.loosenings.map({ json($0.1) }) {
+        for text in Self.cases.map({ json($0.0) }) + JSONSchemaCompatibilityTests.loosenings.map({ json($0.1) }) {
             let writer = try JSONSchema(text, imports: [], isNew: true)
             let written = values.filter { value in failure { try writer.encode(value, as: .first) } == nil }
             for _ in 0..<6 {

@@ -9,7 +9,7 @@ struct GeneratedMessagesTests {
     private static let seed: UInt64 = 20_261_121
 
     private static func layouts() throws -> [String: MessageLayout] {
-        try SchemaLayouts.layouts(of: "KafkaProtocol", packageAt: SchemaLayouts.packageRoot(of: #filePath))
+        try SchemaLayouts.layouts(of: "KafkaProtocol")
     }
 
     /// The response type of `request`.

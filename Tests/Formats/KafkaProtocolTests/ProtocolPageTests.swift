@@ -1,14 +1,14 @@
 import Foundation
 import KafkaProtocol
 import MessageSchemaTestSupport
+import TestSupport
 import Testing
 
 @Suite("docs/protocol.md")
 struct ProtocolPageTests {
     @Test("has a row with the known versions of every API")
     func rows() throws {
-        let root = SchemaLayouts.packageRoot(of: #filePath)
-        let page = try String(contentsOf: root.appending(path: "docs/protocol.md"), encoding: .utf8)
+        let page = try String(contentsOf: Repository.root.appending(path: "docs/protocol.md"), encoding: .utf8)
         let rows = page.split(separator: "\n").compactMap { line -> [String]? in
             let cells = line.split(separator: "|", omittingEmptySubsequences: false).dropFirst().dropLast().map {
                 $0.trimmingCharacters(in: .whitespaces)

@@ -9,7 +9,7 @@ struct GeneratedStoredMessagesTests {
     private static let seed: UInt64 = 20_261_122
 
     private static func layouts() throws -> [String: MessageLayout] {
-        try SchemaLayouts.layouts(of: "KafkaStoredMessages", packageAt: SchemaLayouts.packageRoot(of: #filePath))
+        try SchemaLayouts.layouts(of: "KafkaStoredMessages")
     }
 
     @Test("there is exactly one type for every schema")

@@ -32,7 +32,7 @@ struct WrittenRecordsTests {
         arguments: ["group", "transaction"])
     func coordinatorLogs(topic: String) throws {
         let layouts = try SchemaLayouts.layouts(
-            of: "KafkaStoredMessages", packageAt: SchemaLayouts.packageRoot(of: #filePath))
+            of: "KafkaStoredMessages")
         let types = Dictionary(uniqueKeysWithValues: StoredMessages.types.map { ("\($0)", $0) })
         // Record types are numbered separately for each topic.
         let keys = layouts.values.map(\.message).filter { message in

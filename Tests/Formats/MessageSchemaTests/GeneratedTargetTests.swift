@@ -1,15 +1,10 @@
 import Foundation
 import MessageSchema
+import TestSupport
 import Testing
 
 @Suite("Generated code")
 struct GeneratedTargetTests {
-    private static var root: URL {
-        var root = URL(fileURLWithPath: #filePath)
-        for _ in 0..<4 { root.deleteLastPathComponent() }
-        return root
-    }
-
     /// A package in its own directory with the schemas of one request and one stored message.
     private static func package() throws -> URL {
         let root = FileManager.default.temporaryDirectory.appending(path: "schemas-\(UUID().uuidString)")
@@ -55,7 +50,7 @@ struct GeneratedTargetTests {
 
     @Test("the checked-in code is identical to the generated code")
     func upToDate() throws {
-        let differences = try GeneratedTarget.all(packageAt: Self.root).flatMap { try $0.differences() }
+        let differences = try GeneratedTarget.all(packageAt: Repository.root).flatMap { try $0.differences() }
         #expect(differences == [])
     }
 

@@ -1,5 +1,6 @@
 import Foundation
 import MessageSchema
+import TestSupport
 import Testing
 
 @Suite(
@@ -12,10 +13,8 @@ struct KafkaFactsTests {
     private static let furtherTags: Set = ["CommitTimeMs", "LastProducerEpoch"]
 
     private static func ours() throws -> [String: MessageDefinition] {
-        var root = URL(fileURLWithPath: #filePath)
-        for _ in 0..<4 { root.deleteLastPathComponent() }
         var messages: [String: MessageDefinition] = [:]
-        for target in GeneratedTarget.all(packageAt: root) {
+        for target in GeneratedTarget.all(packageAt: Repository.root) {
             for (_, message) in try target.messages() { messages[message.name] = message }
         }
         return messages

@@ -4,6 +4,7 @@ import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
+import TestSupport
 import Testing
 
 /// Calls every route of the OpenAPI description on the resources of `acme`, and expects what docs/routes.md says.
@@ -256,8 +257,7 @@ struct RouteWalkTests {
     @Test("each route serves the callers that docs/routes.md names, refuses the others, and tells a neighbour no name")
     func walk() throws {
         let rows = Self.rows(try self.fittingCallers())
-        let root = (0..<4).reduce(URL(filePath: #filePath)) { url, _ in url.deletingLastPathComponent() }
-        let page = root.appending(path: "docs/routes.md")
+        let page = Repository.root.appending(path: "docs/routes.md")
         let parts = try String(contentsOf: page, encoding: .utf8).components(separatedBy: Self.tableHead)
         try #require(parts.count == 2)
         if ProcessInfo.processInfo.environment["APUS_WRITE_ROUTES"] == "1" {

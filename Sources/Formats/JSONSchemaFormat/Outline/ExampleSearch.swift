@@ -4,7 +4,7 @@ import SchemaLanguage
 /// Makes up a value of a schema. It proposes values, from the leaves up, and the validator picks the first valid value.
 final class ExampleSearch {
     /// Its budget also pays for the proposals.
-    private let validator = Validator()
+    private let validator = ValueValidator()
     /// Whether optional properties and elements are filled in.
     private let isDetailed: Bool
     /// The schemas of the values around the current value.

@@ -71,7 +71,7 @@ struct Linker {
         for index in file.services.indices { try linker.link(&file.services[index], in: scope) }
         let pool = TypePool([linker.types] + dependencies.map(\.types))
         try OptionLinker(symbols: symbols, pool: pool).link(&file, in: scope)
-        if isNew { try Validator.validate(file, pool: pool) }
+        if isNew { try FileValidator.validate(file, pool: pool) }
         linker.annotate(file.members, in: file.package, pool: pool)
         return LinkedFile(file: file, types: linker.types, exports: Self.distinct(exports), dependencies: dependencies)
     }

@@ -42,7 +42,7 @@ final class MessageType: Sendable {
     /// If true, `fields` are the key and the value.
     let isMapEntry: Bool
     let wellKnown: WellKnownType?
-    let logical: LogicalType?
+    let logical: LogicalKind?
 
     init(_ message: Message, name: String, package: String, isProto3: Bool) {
         let declared = message.fields.map { LinkedField($0, of: message, extensionName: nil, isProto3: isProto3) }
@@ -57,7 +57,7 @@ final class MessageType: Sendable {
         self.extensionRanges = NumberRanges(message.extensionRanges.map(\.numbers))
         self.isMapEntry = message.isValidMapEntry
         self.wellKnown = WellKnownType(name: name, fields: self.fields)
-        self.logical = LogicalType(name: name, fields: self.fields)
+        self.logical = LogicalKind(name: name, fields: self.fields)
     }
 
     /// The name without the package.

@@ -30,7 +30,7 @@ enum WellKnownType: Sendable {
 }
 
 /// The messages that stand for one number, date or time, although their standard JSON is an object.
-enum LogicalType: String, Sendable {
+enum LogicalKind: String, Sendable {
     case binaryDecimal = "confluent.type.Decimal"
     case textDecimal = "google.type.Decimal"
     case money = "google.type.Money"
@@ -40,7 +40,7 @@ enum LogicalType: String, Sendable {
 
     /// Nil also for a message that has one of the names, but other fields.
     init?(name: String, fields: [LinkedField]) {
-        guard let type = LogicalType(rawValue: name), fields.shape == type.shape else { return nil }
+        guard let type = LogicalKind(rawValue: name), fields.shape == type.shape else { return nil }
         self = type
     }
 

@@ -90,7 +90,7 @@ struct ExampleRecord {
     }
 }
 
-extension LogicalType {
+extension LogicalKind {
     /// The values of the fields for which zero means nothing, by field number.
     fileprivate var presets: [Int: ExactJSON] {
         switch self {

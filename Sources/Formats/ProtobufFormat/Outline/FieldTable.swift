@@ -40,7 +40,7 @@ struct FieldTable {
 
     private func declaredDefault(of field: LinkedField) -> ExactJSON? {
         guard let value = self.pool.annotations(of: field)?.defaultValue else { return nil }
-        var decoder = RecordDecoder(pool: self.pool, style: .standard)
+        var decoder = MessageDecoder(pool: self.pool, style: .standard)
         var writer = JSONWriter()
         do {
             try decoder.element([value], of: field, &writer)

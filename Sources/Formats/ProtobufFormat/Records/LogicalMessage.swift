@@ -3,10 +3,10 @@ import KafkaPrimitives
 import Protobuf
 import SchemaLanguage
 
-/// A message of a `LogicalType`, read as the number, date or time that it stands for.
+/// A message of a `LogicalKind`, read as the number, date or time that it stands for.
 struct LogicalMessage {
-    private let logical: LogicalType
-    /// They have the shape that `LogicalType` has checked.
+    private let logical: LogicalKind
+    /// They have the shape that `LogicalKind` has checked.
     private let fields: [LinkedField]
     private let slots: [TypePool.Slot]
 

@@ -77,7 +77,7 @@ package final class ProtobufLayout {
         throws(SchemaError) -> Bool
     {
         let unknownCount = self.pool.unknownFieldCount
-        var decoder = RecordDecoder(pool: self.pool, style: .readable, outputStart: writer.bytes.count)
+        var decoder = MessageDecoder(pool: self.pool, style: .readable, outputStart: writer.bytes.count)
         let field = self.rules[member.source].field
         let kind = self.types[member.type].kind
         if kind == .list || kind == .map {

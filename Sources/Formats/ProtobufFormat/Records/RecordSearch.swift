@@ -11,7 +11,7 @@ struct RecordSearch {
 
     private let test: FieldTest
     private let pool: TypePool
-    private var decoder: RecordDecoder
+    private var decoder: MessageDecoder
     private var budget = Budget.values
     private var depth = 0
     /// The bytes of JSON of all compared values. Each byte of a packed list can stand for a long name of an enum.
@@ -20,7 +20,7 @@ struct RecordSearch {
     init(for test: FieldTest, pool: TypePool) {
         self.test = test
         self.pool = pool
-        self.decoder = RecordDecoder(pool: pool, style: .readable)
+        self.decoder = MessageDecoder(pool: pool, style: .readable)
     }
 
     mutating func holds(in payload: ByteSlice, as type: MessageType) throws(SchemaError) -> Bool {
@@ -73,7 +73,7 @@ struct RecordSearch {
         guard let wanted = path.first else { return self.test.acceptsObject }
         for entry in entries.reversed() {
             let slots = try self.pool.slots(of: [entry], as: type, &self.budget)
-            let key = try RecordDecoder.key(slots.value(of: type.fields[0]), of: type.fields[0])
+            let key = try MessageDecoder.key(slots.value(of: type.fields[0]), of: type.fields[0])
             guard ExactText(key) == ExactText(wanted) else { continue }
             return try self.element(slots.slot(of: type.fields[1]).values, of: type.fields[1], at: path.dropFirst())
         }
@@ -96,7 +96,7 @@ struct RecordSearch {
 
     private mutating func json(_ bytes: [UInt8], at path: Path) throws(SchemaError) -> Bool {
         self.outputSize += bytes.count
-        try RecordDecoder.checkOutput(size: self.outputSize)
+        try MessageDecoder.checkOutput(size: self.outputSize)
         var test = self.test
         test.path = Array(path)
         return test.holds(inJSON: bytes)

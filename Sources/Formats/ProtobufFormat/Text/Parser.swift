@@ -1,7 +1,7 @@
 import ApusCore
 import SchemaLanguage
 
-/// Reads `.proto` text. It checks the grammar; `Linker` and `Validator` check the meaning.
+/// Reads `.proto` text. It checks the grammar; `Linker` and `FileValidator` check the meaning.
 ///
 /// Source: protobuf.dev, "Protocol Buffers Language Specification", for proto2 and proto3.
 struct Parser {

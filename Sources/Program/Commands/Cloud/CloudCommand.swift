@@ -75,7 +75,7 @@ enum CloudCommand {
         let session = try self.session(parsed)
         let inventory = try StoreInventory(session)
         let topics = try self.topics(of: inventory, parsed)
-        let check = try StoreCheck(topics, of: inventory, isQuick: parsed.has("--quick"), session)
+        let check = try StoreIntegrity(topics, of: inventory, isQuick: parsed.has("--quick"), session)
         let partitionCount = topics.reduce(0) { $0 + $1.partitions.count }
         let whole =
             inventory.hasTables

@@ -13,9 +13,7 @@ import Testing
 /// The script that runs the Apache Kafka in `KAFKA_HOME`.
 private let kafkaProgram: String? = {
     guard ProcessInfo.processInfo.environment["KAFKA_HOME"] != nil else { return nil }
-    let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-    return root.appendingPathComponent("scripts/kafka/bin/kafka").path
+    return Repository.root.appendingPathComponent("scripts/kafka/bin/kafka").path
 }()
 
 @Suite(.enabled(if: kafkaProgram != nil, "KAFKA_HOME is not set"))

@@ -1,5 +1,6 @@
 import Foundation
 import MessageSchema
+import TestSupport
 import Testing
 
 @Suite("Evolution of schemas")
@@ -87,15 +88,9 @@ struct SchemaEvolutionTests {
         #expect(problems == ["ThingRequest: the order of the fields changed to Name, Parts, Id"])
     }
 
-    private static var root: URL {
-        var root = URL(fileURLWithPath: #filePath)
-        for _ in 0..<5 { root.deleteLastPathComponent() }
-        return root
-    }
-
     @Test("The schemas are compatible with the recorded ones, which are up to date")
     func promises() throws {
-        for target in GeneratedTarget.all(packageAt: Self.root) {
+        for target in GeneratedTarget.all(packageAt: Repository.root) {
             #expect(try target.brokenPromises() == [])
             let file = target.folder.appending(path: "Schemas/promised.baseline")
             #expect(FileManager.default.fileExists(atPath: file.path))

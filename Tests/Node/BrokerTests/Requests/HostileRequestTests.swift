@@ -149,9 +149,7 @@ struct HostileRequestTests {
     @Test("a node survives generated requests on all its listeners", arguments: 1...scaled(1, thorough: 4))
     func generated(seed: UInt64) throws {
         let node = try self.startedNode(seed: seed)
-        var root = URL(fileURLWithPath: #filePath)
-        for _ in 0..<5 { root.deleteLastPathComponent() }
-        let schemas = try RequestSchemas(packageAt: root)
+        let schemas = try RequestSchemas(packageAt: Repository.root)
         for port in [9092, 9093] as [UInt16] {
             let apis = try self.served(by: node, port: port)
             var generator = RequestGenerator(schemas: schemas, apis: apis, clusterID: "test-cluster", seed: seed)

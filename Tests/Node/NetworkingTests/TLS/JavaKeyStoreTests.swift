@@ -1,13 +1,13 @@
 import Foundation
 import Networking
+import TestSupport
 import Testing
 
 /// `Tests/Compatibility/Stores/README.md` describes the stores.
 @Suite("Java's key stores")
 struct JavaKeyStoreTests {
     private func bytes(_ name: String) throws -> [UInt8] {
-        let tests = (0..<4).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
-        let file = tests.appending(path: "Compatibility/Stores/\(name).base64")
+        let file = Repository.root.appending(path: "Tests/Compatibility/Stores/\(name).base64")
         return [UInt8](try #require(Data(base64Encoded: try Data(contentsOf: file), options: .ignoreUnknownCharacters)))
     }
 

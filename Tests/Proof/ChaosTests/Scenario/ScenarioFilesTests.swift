@@ -1,12 +1,12 @@
 import ApusCore
 import Chaos
 import Foundation
+import TestSupport
 import Testing
 
 /// The scenarios in `chaos/` at the root of the repository.
 enum ScenarioFiles {
-    static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent(
+    static let folder = Repository.root.appendingPathComponent(
             "chaos"
         ).path
 

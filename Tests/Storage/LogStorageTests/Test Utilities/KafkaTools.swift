@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// The tools of the Apache Kafka in `KAFKA_HOME`.
 enum KafkaTools {

@@ -2,7 +2,7 @@ import JSONSchemaFormat
 import SchemaLanguage
 import Testing
 
-struct OutlineTests {
+struct JSONSchemaOutlineTests {
     private static let order = """
         {'type':'object','additionalProperties':false,'patternProperties':{'^x-':{}},'properties':{
         'id':{'type':'integer','default':7,'description':'The key'},

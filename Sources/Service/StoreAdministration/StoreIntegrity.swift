@@ -5,7 +5,7 @@ import ObjectStore
 package import StoredObjects
 
 /// Whether a store is whole: every object that a manifest, a write-ahead log or a restore needs exists and can be read.
-package struct StoreCheck: Sendable {
+package struct StoreIntegrity: Sendable {
     package private(set) var damage: [DamagedObject]
     package private(set) var segmentCount = 0
     /// The bytes of the segments and write-ahead objects that were read.

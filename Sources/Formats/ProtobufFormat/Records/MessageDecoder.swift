@@ -6,7 +6,7 @@ import SchemaLanguage
 /// Writes one payload as JSON in a `RecordStyle`. Members are in the order of their field numbers.
 ///
 /// Source: protobuf.dev, "ProtoJSON Format".
-struct RecordDecoder {
+struct MessageDecoder {
     typealias Value = ProtobufField.Value
     typealias Slot = TypePool.Slot
 

@@ -2,7 +2,7 @@ import JSONSchemaFormat
 import SchemaLanguage
 import Testing
 
-struct CompatibilityTests {
+struct JSONSchemaCompatibilityTests {
     /// The first schema reads the second, but not the reverse.
     static let loosenings: [(String, String)] = [
         ("{'title':'a'}", "{'type':'string'}"), ("{'type':'null'}", "false"),

@@ -2,7 +2,7 @@ import JSONSchemaFormat
 import SchemaLanguage
 import Testing
 
-struct ParsingTests {
+struct JSONSchemaParsingTests {
     @Test(
         "Refuses a wrong keyword only in a new schema",
         arguments: [

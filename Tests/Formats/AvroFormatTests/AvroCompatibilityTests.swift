@@ -2,7 +2,7 @@ import AvroFormat
 import SchemaLanguage
 import Testing
 
-@Suite struct CompatibilityTests {
+@Suite struct AvroCompatibilityTests {
     @Test("Primitives read what can be promoted")
     func primitivesReadWhatCanBePromoted() throws {
         let names = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"]

@@ -2,7 +2,7 @@ import ProtobufFormat
 import SchemaLanguage
 import Testing
 
-@Suite struct OutlineTests {
+@Suite struct ProtobufOutlineTests {
     private static let order = """
         import "google/type/date.proto";
         message Order {

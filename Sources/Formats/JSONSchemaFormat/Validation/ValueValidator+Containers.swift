@@ -1,7 +1,7 @@
 import ApusCore
 import SchemaLanguage
 
-extension Validator {
+extension ValueValidator {
     func check(_ elements: [ExactJSON], _ schema: Subschema, _ rules: Rules.Arrays, _ visit: inout Visit)
         throws(SchemaError) -> Violation?
     {

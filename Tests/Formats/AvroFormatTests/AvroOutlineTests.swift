@@ -2,7 +2,7 @@ import AvroFormat
 import SchemaLanguage
 import Testing
 
-@Suite struct OutlineTests {
+@Suite struct AvroOutlineTests {
     private static let change = record(
         "Change", "after:['null',\(record("shop.Row", "shop:'int'", "email:['null','string']"))],'default':null",
         "source:['null',\(record("a.b.Source", "tags:['null',\(map("'string'"))],'doc':'Labels'"))]")

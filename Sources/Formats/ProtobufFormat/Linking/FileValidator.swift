@@ -2,7 +2,7 @@ import ApusCore
 import SchemaLanguage
 
 /// Refuses the faults of a new schema that do not hinder reading records, but that clients' libraries refuse.
-struct Validator {
+struct FileValidator {
     private let isProto3: Bool
     private let pool: TypePool
     private var extensions: Set<ExtensionKey> = []
@@ -15,7 +15,7 @@ struct Validator {
     }
 
     static func validate(_ file: ProtoFile, pool: TypePool) throws(SchemaError) {
-        var validator = Validator(isProto3: file.isProto3, pool: pool)
+        var validator = FileValidator(isProto3: file.isProto3, pool: pool)
         try validator.validate(file.members)
     }
 

@@ -2,7 +2,7 @@ import ApusCore
 import SchemaLanguage
 
 /// Checks one value against a schema, and stops at the first violation.
-final class Validator {
+final class ValueValidator {
     var budget = Budget.steps
     private var patterns = PatternCache()
     private var depth = 0

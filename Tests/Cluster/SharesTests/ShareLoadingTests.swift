@@ -3,7 +3,7 @@ import Testing
 
 @testable import Shares
 
-@Suite struct LoadingTests {
+@Suite struct ShareLoadingTests {
     private static let carol = ShareHolder(rawValue: 3)
 
     @Test("No record is offered before the chosen start offset is stored")

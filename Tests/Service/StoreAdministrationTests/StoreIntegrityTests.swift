@@ -8,12 +8,12 @@ import StoredObjects
 import Testing
 
 @Suite("The check and the export of a store")
-struct StoreCheckTests {
+struct StoreIntegrityTests {
     private static let segment = StoredCluster.segmentKey("tiered", 0)
 
     /// The keys of the damaged objects.
     private static func check(_ cluster: StoredCluster, _ inventory: StoreInventory, isQuick: Bool) throws -> [String] {
-        try StoreCheck(inventory.topics, of: inventory, isQuick: isQuick, cluster.session).damage.map(\.key)
+        try StoreIntegrity(inventory.topics, of: inventory, isQuick: isQuick, cluster.session).damage.map(\.key)
     }
 
     /// The offsets in each exported log after a power loss, and the keys of what they lack.

@@ -2,12 +2,12 @@ import ApusCore
 import SchemaLanguage
 
 /// Decides whether a value of a schema can have something at a path. In doubt it can, so that no search is refused wrongly.
-struct PathCheck {
+struct JSONPathCheck {
     private var budget = Budget.steps
     private var patterns = PatternCache()
 
     static func allows(_ path: [String], in root: Subschema) -> Bool {
-        var check = PathCheck()
+        var check = JSONPathCheck()
         do {
             return try check.allows(path[...], in: root, depth: 0)
         } catch {

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 import Transactions
 
-struct LoadingTests {
+struct TransactionLoadingTests {
     @Test("Many transactional ids are loaded from their records at a linear cost")
     func manyIDs() throws {
         #expect(try hasLinearCost(upTo: 50_000, Self.load))

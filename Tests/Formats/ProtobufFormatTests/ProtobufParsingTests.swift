@@ -2,7 +2,7 @@ import ProtobufFormat
 import SchemaLanguage
 import Testing
 
-@Suite struct ParsingTests {
+@Suite struct ProtobufParsingTests {
     @Test(
         "Faults have their place",
         arguments: [

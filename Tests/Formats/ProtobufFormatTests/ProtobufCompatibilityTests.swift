@@ -2,7 +2,7 @@ import ProtobufFormat
 import SchemaLanguage
 import Testing
 
-@Suite struct CompatibilityTests {
+@Suite struct ProtobufCompatibilityTests {
     /// The body of a message in the writer and in the reader, and whether the reader reads the writer.
     private static let cases: [(String, String, Bool)] = [
         ("int32 a = 1;", "int32 b = 1; string c = 2; message N {}", true), ("int32 a = 1;", "", true),
