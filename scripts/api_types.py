@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-TYPES = Path(__file__).resolve().parent.parent / "Sources/Service/Console/Types/api.d.ts"
+TYPES = Path(__file__).resolve().parent.parent / "Sources/Service/API/Console/Types/api.d.ts"
 PREFIX = "/apus/v1/"
 # The operations of Confluent's APIs that the console calls.
 CONFLUENTS_OPERATIONS = {"produceRecord", "checkSchema"}

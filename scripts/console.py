@@ -9,9 +9,9 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-CONSOLE = ROOT / "Sources/Service/Console"
+CONSOLE = ROOT / "Sources/Service/API/Console"
 SITE = CONSOLE / "Site"
-EMBEDDING = ROOT / "Sources/Service/CConsole/CConsole.c"
+EMBEDDING = ROOT / "Sources/CLibraries/CConsole/CConsole.c"
 DENO = ROOT / ".local/venv/bin/deno"
 SIZE_MAX = 401_000
 
@@ -38,7 +38,7 @@ def embedding() -> str:
     arrays, rows = "", ""
     for path in files():
         name = "".join(letter if letter.isalnum() else "_" for letter in path)
-        arrays += f'static const unsigned char {name}[] = {{\n#embed "../Console/Site/{path}"\n}};\n'
+        arrays += f'static const unsigned char {name}[] = {{\n#embed "../../Service/API/Console/Site/{path}"\n}};\n'
         rows += f'    {{"{path}", {name}, sizeof {name}}},\n'
     return f"{HEAD}{arrays}\nstatic const apus_console_file files[] = {{\n{rows}}};\n{TAIL}"
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Checks that the folders of a target do not name each other's types in a cycle.
+"""Checks that the folders of a module do not name each other's types in a cycle.
 
-The files directly in a target count as one folder. Prints each cycle with the names that form it, and exits with 1 if there
-is any.
+The same holds within a folder that has more than two folders. The files beside the folders count as one more folder. Prints each
+cycle with the names that form it, and exits with 1 if there is any.
 """
 import re
 import sys
@@ -14,7 +14,7 @@ DECLARATION = re.compile(rf"^(?:package |public |final |indirect )*{KIND}", re.M
 # A name after a dot is a nested type, whose outer type is named too.
 NAME = re.compile(r"(?<![.\w])[A-Z]\w+")
 NESTED = re.compile(rf"^ +(?:\w+ )*{KIND}", re.MULTILINE)
-TEXT = re.compile(r'//.*|"""(?s:.*?)"""|"(?:[^"\\\n]|\\.)*"')
+TEXT = re.compile(r'//.*|\bimport \w+|"""(?s:.*?)"""|"(?:[^"\\\n]|\\.)*"')
 
 # For each folder, the folders that it uses, each with the files and names that do so.
 Uses = dict[str, dict[str, list[str]]]
@@ -50,7 +50,8 @@ def cycles(uses: Uses) -> list[list[str]]:
 
 def main() -> int:
     status = 0
-    for target in sorted(readme.parent for readme in ROOT.glob("Sources/*/*/README.md")):
+    large = [folder for folder in ROOT.glob("Sources/*/*/*/") if len(list(folder.glob("*/"))) > 2]
+    for target in sorted([*ROOT.glob("Sources/*/*/"), *large]):
         uses = uses_of(target)
         for cycle in cycles(uses):
             status = 1

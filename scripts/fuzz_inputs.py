@@ -3,7 +3,7 @@
 
     FUZZ_SECONDS=60    the total duration; readers run in parallel, one per core
     FUZZ_RUNS=N        the total number of inputs, instead of a duration; slow readers get fewer
-    FUZZ_READERS=a,b   only some of the readers in Sources/Proof/InputReaders
+    FUZZ_READERS=a,b   only some of the readers in Sources/Tools/InputReaders
     --update-corpus    adds the smallest inputs with additional coverage to the checked-in corpus
 
 Inputs with additional coverage are kept in .local/inputs for the next run. Prints a line for each reader. For a failure, it
@@ -23,7 +23,7 @@ from pathlib import Path
 
 from input_seeds import ROOT, seeds
 
-CORPUS = ROOT / "Tests" / "Proof" / "InputReadersTests" / "Corpus"
+CORPUS = ROOT / "Tests" / "Tools" / "InputReadersTests" / "Corpus"
 WORK = ROOT / ".local" / "inputs"
 BUILD = [
     os.environ.get("SWIFT", "swift"), "build", "-c", "release", "--product", "apus-fuzz-inputs", "--scratch-path", ".build/inputs",

@@ -4,10 +4,10 @@ import struct
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-FORMATS = ROOT / "Tests" / "Formats"
-LOGS = ROOT / "Tests" / "Storage" / "LogStorageTests"
-APIS = ROOT / "Sources" / "Formats" / "KafkaProtocol" / "Generated" / "APITable+Rows.swift"
-STORED = ROOT / "Sources" / "Formats" / "KafkaStoredMessages" / "Generated" / "StoredMessages.swift"
+FORMATS = ROOT / "Tests" / "Base"
+LOGS = ROOT / "Tests" / "Base" / "LogTests" / "LogStorage"
+APIS = ROOT / "Sources" / "Base" / "Messages" / "KafkaProtocol" / "Generated" / "APITable+Rows.swift"
+STORED = ROOT / "Sources" / "Base" / "Messages" / "KafkaStoredMessages" / "Generated" / "StoredMessages.swift"
 # Long files are truncated, because mutations of short inputs find more.
 LOG_BYTES = 1500
 
@@ -30,26 +30,26 @@ def apis():
 
 def requests():
     for name, key, flexible in apis():
-        for version, body in golden(FORMATS / "KafkaProtocolTests" / "Golden" / f"{name}Request.golden"):
+        for version, body in golden(FORMATS / "MessagesTests" / "KafkaProtocol" / "Golden" / f"{name}Request.golden"):
             yield struct.pack(">hhihs", key, version, 7, 1, b"c") + (b"\0" if version >= flexible else b"") + body
 
 
 def responses():
     for name, key, flexible in apis():
-        for version, body in golden(FORMATS / "KafkaProtocolTests" / "Golden" / f"{name}Response.golden"):
+        for version, body in golden(FORMATS / "MessagesTests" / "KafkaProtocol" / "Golden" / f"{name}Response.golden"):
             has_tags = version >= flexible and name != "ApiVersions"
             yield struct.pack(">hhi", key, version, 7) + (b"\0" if has_tags else b"") + body
 
 
 def stored():
     for index, name in enumerate(re.findall(r"(\w+)\.self", STORED.read_text())):
-        file = FORMATS / "KafkaStoredMessagesTests" / "Golden" / f"{name}.golden"
+        file = FORMATS / "MessagesTests" / "KafkaStoredMessages" / "StoredGolden" / f"{name}.golden"
         for version, body in golden(file) if file.is_file() else []:
             yield bytes([index, version]) + body
 
 
 def records():
-    for file in sorted((FORMATS / "KafkaRecordsTests" / "Golden").glob("*.log")):
+    for file in sorted((FORMATS / "WireTests" / "KafkaRecords" / "Golden").glob("*.log")):
         content = file.read_bytes()
         for choice in (0, 1 | 2 | 4 << 2, 1 << 2, 2 << 2, 3 << 2, 32, 64):
             yield bytes([choice]) + content

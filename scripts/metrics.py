@@ -20,7 +20,7 @@ def declarations() -> dict[str, tuple[str, str]]:
     """The type and the help text of each metric."""
     found: dict[str, tuple[str, str]] = {}
     for file in sorted((ROOT / "Sources").rglob("*.swift")):
-        if "Proof" in file.parts or "Program" in file.parts or "Generated" in file.parts:
+        if "Tools" in file.parts or "Program" in file.parts or "Generated" in file.parts:
             continue
         source = file.read_text(encoding="utf-8")
         for match in DECLARATION.finditer(source):

@@ -10,7 +10,8 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-CONFIGURATION = ROOT / "Sources" / "Formats" / "Configuration"
+CONFIGURATION = ROOT / "Sources" / "Base" / "Configuration"
+CHAOS = ROOT / "Sources" / "Program" / "Chaos"
 # Declarations and their descriptions, which do not count as uses.
 SILENT = (CONFIGURATION / "Declarations", CONFIGURATION / "Treatment")
 # These files only describe how other settings are read.
@@ -26,7 +27,7 @@ def text_of(folder: Path, skip=()) -> dict[Path, str]:
 
 def main() -> int:
     declared = text_of(CONFIGURATION, SILENT)
-    users = "\n".join(text for path, text in text_of(ROOT / "Sources", (CONFIGURATION, ROOT / "Sources" / "Proof")).items()
+    users = "\n".join(text for path, text in text_of(ROOT / "Sources", (CONFIGURATION, ROOT / "Sources" / "Tools", CHAOS)).items()
                       if "Generated" not in path.parts)
     # The typed properties of each setting.
     properties: dict[str, set[str]] = {}

@@ -20,7 +20,7 @@ step() { # step NAME COMMAND...
 if [ "${1:-}" = --changed ]; then
     shift
     [ $# -eq 0 ] || step "format" scripts/format.sh --check "$@"
-    generates=$(printf '%s\n' "$@" | grep -cE '/(Schemas|Generated|MessageSchema|generate-messages)/')
+    generates=$(printf '%s\n' "$@" | grep -cE '/(Schemas|Generated|Generator|generate-messages)/')
 else
     step "format" scripts/format.sh --check
     generates=1

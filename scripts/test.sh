@@ -63,7 +63,7 @@ swift_tests() { # swift_tests OPTION...
 
 # Their results do not depend on their speed, so they run at a low priority. Scenarios that share a process slow each
 # other down.
-scenarios='^(Simulation|StoreScenario)Tests\.'
+scenarios='^SimulationTests\.'
 virtual_time() {
     renice -n 10 -p "$BASHPID" >/dev/null
     built_part "scenarios in virtual time" swift_tests --no-parallel --filter "$scenarios"

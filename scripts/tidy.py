@@ -31,9 +31,9 @@ FORBIDDEN = [
     (re.compile(r"\bcatch \{\s*\}"), "an empty catch hides an error"),
 ]
 # The code of these folders runs in the simulator.
-SIMULATED = ("Sources/Client/", "Sources/Cluster/", "Sources/Node/", "Sources/Service/")
+SIMULATED = ("Sources/Cluster/", "Sources/Node/", "Sources/Service/")
 REAL_TIME = re.compile(r"\bContinuousClock\b|\bTask\.sleep\b")
-SINGLE_THREADED = ("Sources/Formats/generate-messages/", "Sources/Proof/apus-simulate/")
+SINGLE_THREADED = ("Sources/Tools/generate-messages/", "Sources/Tools/apus-simulate/")
 FUNCTION_ALIAS = re.compile(r"\btypealias (\w+)(?:<[^=]*>)? =\s+(?:@\w+ )*\((?:[^()]|\([^()]*\))*\)(?: async)?(?: throws\S*)?\s+->")
 MUTEX = re.compile(r"\blet (\w+)(?::| =) Mutex<(?!ArraySlice)(.*)>(?:\(.*\))?(?: +//.*)?$", re.M)
 EXIT = re.compile(r"(?<![\w.])exit\(")
@@ -140,12 +140,10 @@ def check_locked_functions(swift: list[str]) -> list[str]:
 
 
 def check_targets() -> list[str]:
-    found = []
-    rooms = sorted(folder for folder in (ROOT / "Sources").iterdir() if folder.is_dir())
-    for folder in rooms + sorted(target for room in rooms if room.name != "ApusCore" for target in room.iterdir()):
-        if folder.is_dir() and any(folder.rglob("*.swift")) and not (folder / "README.md").is_file():
-            found.append(f"{folder.relative_to(ROOT)}: has no README.md")
-    return found
+    """A program or a probe is too small for a README of its own."""
+    libraries = [folder for folder in sorted(ROOT.glob("Sources/*/[A-Z]*/")) if not folder.name.endswith("Probe")]
+    return [f"{folder.relative_to(ROOT)}: has no README.md" for folder in libraries
+            if any(folder.rglob("*.swift")) and not (folder / "README.md").is_file()]
 
 
 def check_wording() -> list[str]:

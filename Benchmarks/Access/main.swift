@@ -1,6 +1,6 @@
-import ApusCore
-import Authorization
+import Core
 import Glibc
+import Metadata
 import Synchronization
 
 // What one decision costs that a produce request needs, with few and with many ACLs: first as a connection that asks

@@ -1,7 +1,7 @@
-import ApusCore
-import Balancing
-import ClusterMetadata
+import Controller
+import Core
 import Glibc
+import Metadata
 
 func cluster(partitions total: Int) -> ClusterLoad {
     var random = SeededRandom(seed: 1)

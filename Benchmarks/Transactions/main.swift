@@ -1,11 +1,11 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
+import Client
+import Configuration
+import Core
 import Foundation
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
+import Messages
 import Synchronization
+import System
+import Wire
 
 // Transactional producers for Benchmarks/bench.py. One thread runs all of them and uses much less CPU time than a cluster,
 // so the result is not that of the client.

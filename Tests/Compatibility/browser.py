@@ -1,6 +1,6 @@
 """Drives the console in Debian's headless Chromium, and collects what a user's browser would complain about.
 
-With APUS_CONSOLE_SITE=Sources/Service/Console/Site, scripts and styles come from there, so that an edit needs no build.
+With APUS_CONSOLE_SITE=Sources/Service/API/Console/Site, scripts and styles come from there, so that an edit needs no build.
 """
 
 import base64

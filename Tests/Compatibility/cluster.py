@@ -302,7 +302,7 @@ class Cluster:
             (node, process.pid): float(count) for node, process in self.processes.items() if process.poll() is None
             for count in re.findall(r"^apus_loop_file_calls_total (\S+)", self.scrape(node), re.M)})
         new, self.reported_file_calls = counts - self.reported_file_calls, counts
-        assert not new, f"file calls on loops, by node and pid: {dict(new)}; see Sources/System/FileSystem/README.md"
+        assert not new, f"file calls on loops, by node and pid: {dict(new)}; see Sources/Base/System/README.md"
 
     def kill(self, node):
         self.processes[node].send_signal(signal.SIGKILL)

@@ -21,7 +21,7 @@ from messages import Connection
 from wire import batch
 
 TABLE = pathlib.Path(__file__).with_suffix(".jsonl")
-DECLARED = ROOT / "Tests/Formats/ConfigurationTests/Fixtures/config-keys-kafka-4.3.1.tsv"
+DECLARED = ROOT / "Tests/Base/ConfigurationTests/Fixtures/config-keys-kafka-4.3.1.tsv"
 
 # The type and the name of a resource. `default` is the default of all brokers.
 RESOURCES = {"default": (4, ""), "broker": (4, "0"), "topic": (2, "configured"), "group": (32, "configured")}

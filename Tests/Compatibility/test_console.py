@@ -175,7 +175,7 @@ def walk(console, is_checked):
 
 
 def test_the_program_serves_the_files_of_the_tree_within_its_budget(site, console):
-    folder = ROOT / "Sources/Service/Console/Site"
+    folder = ROOT / "Sources/Service/API/Console/Site"
     files = {path.relative_to(folder).as_posix(): path.read_bytes() for path in folder.rglob("*.*")}
     for name, content in files.items():
         response = console.context.request.get(site.url + ("/" if name == "index.html" else f"/console/{name}"))

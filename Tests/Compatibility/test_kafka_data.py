@@ -231,7 +231,7 @@ def test_a_log_of_a_broker_before_0_11_is_served(apus, tmp_path, program):
             [folder] = tmp_path.glob(f"node/**/old-{partition}")
             for index in folder.glob("*.*index"):
                 index.unlink()
-            golden = ROOT / "Tests" / "Formats" / "KafkaRecordsTests" / "Golden" / name
+            golden = ROOT / "Tests" / "Base" / "WireTests" / "KafkaRecords" / "Golden" / name
             (folder / f"{0:020}.log").write_bytes(golden.read_bytes())
         for mark in tmp_path.glob("node/**/.kafka_cleanshutdown"):
             mark.unlink()

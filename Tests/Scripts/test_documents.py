@@ -15,7 +15,7 @@ RELEASES = re.findall(r"^## (.*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTI
 
 
 def test_the_changelog_and_the_chart_have_the_version_of_the_program():
-    [version] = re.findall(r'current = "(.*)"', (ROOT / "Sources/ApusCore/ApusVersion.swift").read_text())
+    [version] = re.findall(r'current = "(.*)"', (ROOT / "Sources/Base/Core/ApusVersion.swift").read_text())
     chart = re.findall(r"^(?:version|appVersion): (.*)", (ROOT / "packaging/helm/apus/Chart.yaml").read_text(), re.MULTILINE)
     assert [RELEASES[0], *chart] == [version] * 3
 
@@ -82,23 +82,23 @@ def test_a_function_that_is_the_value_of_a_mutex_may_only_be_taken(tmp_path, dec
     assert found == ([] if is_allowed else [remedy])
 
 
-@pytest.mark.parametrize("clause, is_allowed", [
-    ("`Low`.", True), ("`Log` of `Low`.", True), ("everything.", True), ("`Other` of\n`Low`.", False),
-    ("`ApusCore`; not `Low`.", False)])
-def test_a_target_imports_only_what_the_readme_of_its_folder_allows(tmp_path, clause, is_allowed):
+@pytest.mark.parametrize("listed, text, violation", [
+    (["Log"], "import Log\n", None),
+    ([], "import Log\n", "Sources/High/Tool/Tool.swift: imports Log, which the manifest does not list for Tool"),
+    (["Log"], "", "Package.swift: Tool lists Log and never imports it")])
+def test_a_target_imports_what_the_manifest_lists(tmp_path, listed, text, violation):
     targets = [{"name": "Log", "type": "regular", "path": "Sources/Low/Log", "dependencies": []},
-               {"name": "Tool", "type": "regular", "path": "Sources/High/Tool", "dependencies": [{"byName": ["Log", None]}]}]
+               {"name": "Tool", "type": "regular", "path": "Sources/High/Tool",
+                "dependencies": [{"byName": [name, None]} for name in listed]}]
     found = violations("imports.py", tmp_path, {
-        "bin/swift": f"#!/bin/sh\necho '{json.dumps({'targets': targets})}'\n", "Sources/High/Tool/Tool.swift": "import Log\n",
-        "Sources/Low/README.md": "", "Sources/High/README.md": f"**May import:** {clause}\n"})
-    assert found == ([] if is_allowed else ['Sources/High/README.md: Tool depends on Log, which "May import" does not allow'])
+        "bin/swift": f"#!/bin/sh\necho '{json.dumps({'targets': targets})}'\n", "Sources/High/Tool/Tool.swift": text})
+    assert found == ([violation] if violation else [])
 
 
-@pytest.mark.parametrize("folder, name, is_pure", [("Cluster", "New", True), ("Formats", "TimeZones", True), ("Node", "New", False)])
+@pytest.mark.parametrize("folder, name, is_pure", [("Cluster", "New", True), ("Base", "ConfigValues", True), ("Node", "New", False)])
 def test_a_target_is_pure_by_its_folder_or_its_name(tmp_path, folder, name, is_pure):
     path = f"Sources/{folder}/{name}"
     targets = [{"name": name, "type": "regular", "path": path, "dependencies": []}]
     found = violations("imports.py", tmp_path, {
-        "bin/swift": f"#!/bin/sh\necho '{json.dumps({'targets': targets})}'\n", f"{path}/Clock.swift": "import Glibc\n",
-        f"Sources/{folder}/README.md": ""})
+        "bin/swift": f"#!/bin/sh\necho '{json.dumps({'targets': targets})}'\n", f"{path}/Clock.swift": "import Glibc\n"})
     assert found == ([f"{path}/Clock.swift: {name} is pure and imports Glibc"] if is_pure else [])

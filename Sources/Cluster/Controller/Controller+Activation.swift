@@ -1,7 +1,6 @@
-package import ApusCore
-import ClusterMetadata
-package import KafkaStoredMessages
-package import StateMachine
+package import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// The first records of a new controller. Aborts an open metadata transaction of the previous one. In an empty log,

@@ -1,8 +1,6 @@
-package import ApusCore
-import ClusterMetadata
-package import KafkaStoredMessages
-package import Liveness
-package import StateMachine
+package import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// The maximum number of elections per tick.

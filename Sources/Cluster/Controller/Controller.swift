@@ -1,9 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-package import KafkaStoredMessages
-import Liveness
-package import Quotas
-import StateMachine
+package import Core
+package import Messages
+package import Metadata
 
 /// The active controller of a cluster. It decides about brokers, topics, leaders and configs.
 ///

@@ -1,7 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
-package import Liveness
-package import Quotas
+package import Core
+package import Metadata
 
 /// The configuration of the controller.
 package struct ControllerConfiguration: Sendable {

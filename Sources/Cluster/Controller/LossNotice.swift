@@ -1,4 +1,4 @@
-package import ClusterMetadata
+package import Metadata
 
 /// What an operator should find in the controller's log after an unclean election.
 package enum LossNotice: Sendable {

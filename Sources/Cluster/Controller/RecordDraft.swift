@@ -1,7 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
-import StateMachine
+import Core
+import Messages
+import Metadata
 
 /// The records of a command, and the image that results from them.
 ///

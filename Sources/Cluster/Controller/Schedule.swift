@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// The times of the controller's periodic tasks.
 struct Schedule: Sendable {

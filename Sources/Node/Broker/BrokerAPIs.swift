@@ -1,11 +1,8 @@
 package import Configuration
-package import Coordinators
-import KafkaPrimitives
-import KafkaProtocol
-package import NodeConfigs
-package import RemoteTier
+import Messages
 package import Replicas
 package import Serving
+import Wire
 
 /// The APIs for data and metadata. `ProduceHandler` and `ShareLeader` have state, and offer their APIs themselves.
 package enum BrokerAPIs {

@@ -1,11 +1,9 @@
-package import ApusCore
-package import ClusterMetadata
 package import Configuration
-package import EventLoop
+package import Core
+package import Metadata
 package import Replication
 package import Synchronization
-package import Telemetry
-package import Tiering
+package import System
 
 /// The delayed requests of clients and followers, which wait for changes of partitions.
 package protocol DelayedRequests: AnyObject, Sendable {

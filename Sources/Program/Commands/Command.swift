@@ -1,4 +1,4 @@
-package import CommandLineArguments
+package import Configuration
 
 /// A command with its declaration, and its implementation or its subcommands.
 package struct Command: Sendable {

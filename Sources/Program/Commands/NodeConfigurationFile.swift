@@ -1,4 +1,3 @@
-package import CommandLineArguments
 package import Configuration
 import Glibc
 import Inspection

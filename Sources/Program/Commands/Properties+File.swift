@@ -1,8 +1,7 @@
-import CommandLineArguments
+import Chaos
 import Configuration
 import Glibc
-import LocalCluster
-import SecurityConfigs
+import Networking
 
 extension Properties {
     /// Reads a file or a pipe, applies `overrides` (`key=value`), and resolves variables. Does not validate the values.

@@ -1,8 +1,8 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 import Mirroring
 import Synchronization
-import Telemetry
+import System
 
 extension MirrorService {
     /// All but the topics count the partitions that this broker leads.

@@ -1,18 +1,17 @@
-import ApusCore
-package import ClusterMetadata
+package import API
+import Client
 package import Configuration
-import EventLoop
+import Core
 package import Inspection
-package import Inspector
-import KafkaClient
-import KafkaPrimitives
+package import Metadata
 import Mirroring
+package import Operations
 package import Replicas
-package import SchemaRegistry
-package import ServiceContext
+package import Schemas
 package import Serving
 import Synchronization
-package import Telemetry
+package import System
+import Wire
 
 /// The mirrors on one broker: it copies the partitions that it leads, and may keep the links.
 package final class MirrorService: NodeComponent, @unchecked Sendable {

@@ -1,10 +1,7 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
 import Controller
-import KafkaProtocol
-import KafkaStoredMessages
-import StateMachine
+import Core
+import Messages
+import Metadata
 import Testing
 
 /// Commands whose cost must not depend on the size of the metadata.

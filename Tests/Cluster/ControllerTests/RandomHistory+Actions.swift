@@ -1,8 +1,7 @@
-import ApusCore
-import ClusterMetadata
 import Controller
-import KafkaProtocol
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 extension RandomHistory {
     /// Executes a random action and returns its description.

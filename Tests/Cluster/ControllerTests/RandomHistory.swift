@@ -1,8 +1,7 @@
-import ApusCore
-import ClusterMetadata
 import Controller
-import KafkaProtocol
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 /// Sends random requests, failures and crashes to a controller, and checks it after every step.
 struct RandomHistory {

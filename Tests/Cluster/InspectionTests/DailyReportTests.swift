@@ -1,7 +1,6 @@
-import ApusCore
+import Core
 import Inspection
 import Testing
-import TimeZones
 
 @Suite("The daily report")
 struct DailyReportTests {

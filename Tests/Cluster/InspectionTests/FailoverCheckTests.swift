@@ -1,7 +1,7 @@
-import ApusCore
-import ClusterMetadata
+import Core
 import Inspection
-import KafkaStoredMessages
+import Messages
+import Metadata
 import Testing
 
 struct FailoverCheckTests {

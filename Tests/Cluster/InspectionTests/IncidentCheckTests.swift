@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
+import Core
 import Inspection
+import Metadata
 import Testing
 
 struct IncidentCheckTests {

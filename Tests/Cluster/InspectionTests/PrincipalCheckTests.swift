@@ -1,8 +1,7 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
+import Core
 import Inspection
-import KafkaStoredMessages
+import Messages
+import Metadata
 import Testing
 
 @Suite struct PrincipalCheckTests {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 import Mirroring
 import Testing
 

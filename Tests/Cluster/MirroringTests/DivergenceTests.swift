@@ -1,9 +1,8 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaRecords
+import Core
+import Metadata
 import Mirroring
 import Testing
+import Wire
 
 struct DivergenceTests {
     private let link = MirrorLink(name: "old", id: 7, file: "old")

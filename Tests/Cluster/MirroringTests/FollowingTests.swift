@@ -1,11 +1,9 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaPrimitives
+import Core
+import Metadata
 import Mirroring
-import SchemaLanguage
-import SchemaRegistry
+import Schemas
 import Testing
+import Wire
 
 struct FollowingTests {
     private let partition = TopicPartition(topic: "orders", partition: 0)

@@ -1,14 +1,12 @@
-import ApusCore
-import ClusterMetadata
+import Core
 import Inspection
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import KafkaStoredMessages
+import Messages
+import Metadata
 import Mirroring
 import Replication
-import SchemaRegistry
+import Schemas
 import Testing
+import Wire
 
 /// Drives the copy of one partition, whose log commits at once. Each input returns its effects in words.
 private final class Driver: CopyView {

@@ -1,10 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Core
+import Messages
+import Metadata
 import Mirroring
 import Testing
+import Wire
 
 /// A copy with its log, which tests answer in place of a source.
 private struct Copier {

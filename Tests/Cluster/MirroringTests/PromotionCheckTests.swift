@@ -1,7 +1,7 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
+import Core
+import Metadata
 import Testing
+import Wire
 
 @testable import Mirroring
 

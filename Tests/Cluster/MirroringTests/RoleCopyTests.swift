@@ -1,6 +1,5 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
+import Core
+import Metadata
 import Mirroring
 import Testing
 

@@ -1,9 +1,8 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaRecords
+import Core
+import Metadata
 import Mirroring
 import Testing
+import Wire
 
 struct StrandedRecordsTests {
     /// The source has aborted the transaction that producer 3 began at offset 1.

@@ -1,9 +1,8 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaPrimitives
+import Core
+import Metadata
 import Mirroring
 import Testing
+import Wire
 
 struct TurnPlanTests {
     private let topic = TopicImage(

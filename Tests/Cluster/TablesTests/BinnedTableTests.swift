@@ -1,9 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 import Tables
 import Testing
+import Wire
 
 struct BinnedTableTests {
     @Test(

@@ -1,13 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import Iceberg
-import KafkaPrimitives
-import KafkaStoredMessages
-import Parquet
-import StateMachine
-import TableRows
+import Core
+import Messages
+import Metadata
 import Tables
 import Testing
+import Wire
 
 /// A coordinator with a store and a log in memory, for a topic with one partition.
 final class TableBench {

@@ -1,5 +1,5 @@
-import CommandLineArguments
 import Commands
+import Configuration
 import Testing
 
 @Suite("The option --json")

@@ -1,6 +1,6 @@
-import ApusCore
-import CommandLineArguments
 import Commands
+import Configuration
+import Core
 import Testing
 
 /// Values and files as Kafka's tools take them.

@@ -1,5 +1,5 @@
-import CommandLineArguments
 import Commands
+import Configuration
 import Foundation
 import Synchronization
 import Testing

@@ -1,8 +1,7 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaRecords
+import Core
 import RecordTools
 import Testing
+import Wire
 
 @Suite("Output of apus consume")
 struct RecordFormatTests {

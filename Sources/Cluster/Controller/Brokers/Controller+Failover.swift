@@ -1,7 +1,6 @@
-package import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
-package import Liveness
+package import Core
+import Messages
+package import Metadata
 
 /// Carries out the verdicts of `FailoverJudge`.
 extension Controller {

@@ -1,8 +1,6 @@
-import ApusCore
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// BrokerHeartbeat, key 63, versions 0-2: a broker says that it lives and what it wants.

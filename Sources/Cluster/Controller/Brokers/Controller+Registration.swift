@@ -1,8 +1,6 @@
-import ApusCore
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// BrokerRegistration, key 62, versions 0-4: registers a broker process and assigns a broker epoch.

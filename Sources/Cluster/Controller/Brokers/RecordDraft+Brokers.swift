@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 extension RecordDraft {
     /// Fences a broker: first removes it from all ISRs and as leader, then changes its registration.

@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 
 extension Controller {
     /// Gives cloud partitions to other brokers if they have no owner, or one that is avoided or in a drained zone.

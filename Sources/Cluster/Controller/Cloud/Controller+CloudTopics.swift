@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 
 /// What a topic needs of the brokers that get its replicas.
 enum TopicKind {

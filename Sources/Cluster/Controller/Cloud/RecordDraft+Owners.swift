@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 extension RecordDraft {
     /// Calls `body` with the owners of the cloud partitions. They are counted once for each draft.

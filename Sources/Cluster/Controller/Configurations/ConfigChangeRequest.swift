@@ -1,6 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-package import KafkaProtocol
+package import Core
+package import Messages
+package import Metadata
 
 /// AlterConfigs or IncrementalAlterConfigs.
 package protocol ConfigChangeRequest: KafkaRequest {

@@ -1,9 +1,7 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
+import Wire
 
 extension Controller {
     /// AlterConfigs, key 33, versions 0-2: replaces all configs of a resource.

@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 // The default `min.insync.replicas` of topics with three or more replicas.
 //

@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 
 extension Controller {
     /// Whether compaction may pass the table earlier than before. Leaders must learn that even if the change is undone.

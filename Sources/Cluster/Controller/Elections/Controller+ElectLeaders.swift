@@ -1,8 +1,6 @@
-import ApusCore
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// ElectLeaders, key 43, versions 0-2: elects the preferred replica, or the best live replica for a partition

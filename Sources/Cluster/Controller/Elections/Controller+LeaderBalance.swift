@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 extension Controller {
     /// Moves leaders back to the preferred replicas, for brokers that lead too few of their partitions and for topics

@@ -1,9 +1,6 @@
-package import ApusCore
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import LossReports
-package import StateMachine
+package import Core
+package import Messages
+package import Metadata
 
 /// Unclean recovery: when a replica outside of the ISR and ELR must lead, the one with the best log is elected, and a
 /// `LossReport` is committed with the election.

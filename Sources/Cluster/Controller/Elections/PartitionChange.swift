@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 /// Computes the change record for a partition: its leader, ISR and ELR, whether a reassignment is complete, and whether
 /// the leader epoch increases.

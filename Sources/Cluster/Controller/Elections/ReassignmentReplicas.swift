@@ -1,8 +1,6 @@
-package import ApusCore
-import ClusterMetadata
-import KafkaProtocol
-import KafkaStoredMessages
-import StateMachine
+package import Core
+import Messages
+import Metadata
 
 /// The replicas of a partition during a reassignment (KIP-455).
 package struct ReassignmentReplicas: Equatable, Sendable {

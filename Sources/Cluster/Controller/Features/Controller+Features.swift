@@ -1,8 +1,6 @@
-import ApusCore
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 /// The level of `kraft.version`, which the quorum stores and changes.
 package struct KRaftVersionState: Hashable, Sendable {

@@ -1,8 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaProtocol
-import KafkaStoredMessages
-import StateMachine
+import Core
+import Messages
+import Metadata
 
 extension Controller {
     /// Creates the mirror of a topic of the source, or gives the mirror the source's partitions and configs.

@@ -1,8 +1,6 @@
-import ApusCore
-import Authorization
-package import ClusterMetadata
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// Changes a link or its topics. Each topic succeeds or fails alone.

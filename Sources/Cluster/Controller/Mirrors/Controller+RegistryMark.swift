@@ -1,7 +1,6 @@
-import ApusCore
-package import ClusterMetadata
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// Stores the mark of the schema registry, unless a later one is stored. The response tells whether it was new.

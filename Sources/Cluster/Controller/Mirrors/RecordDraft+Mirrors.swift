@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 /// The changes of links and of the states of their topics. A broker repeats a change if the response is lost, so a
 /// change that was already made succeeds.

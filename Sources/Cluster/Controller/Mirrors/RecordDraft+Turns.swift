@@ -1,7 +1,7 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
+import Wire
 
 /// The changes of failbacks and reversals. The takeover and the undoing of a reversal exclude each other here, in one log,
 /// so that the two clusters are never both writable.

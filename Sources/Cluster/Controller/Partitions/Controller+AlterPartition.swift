@@ -1,8 +1,6 @@
-import ApusCore
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// AlterPartition, key 56, versions 0-3: a leader changes the ISR of its partitions.

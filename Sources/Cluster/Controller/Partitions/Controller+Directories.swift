@@ -1,8 +1,6 @@
-import ApusCore
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// AssignReplicasToDirs, key 73, version 0: a broker reports the log directories of its replicas (KIP-858).

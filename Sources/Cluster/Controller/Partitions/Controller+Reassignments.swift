@@ -1,8 +1,6 @@
-import ApusCore
-package import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// AlterPartitionReassignments, key 45, versions 0-1: begins or cancels the reassignment of partitions.

@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 extension RecordDraft {
     /// A change of a partition in the current draft; nil if it does not exist.

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Selects the brokers of new partitions. Distributes replicas and leaders over racks, and uses fenced brokers last.
 ///

@@ -1,10 +1,6 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-import Quotas
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// AlterClientQuotas, key 49, versions 0-1: sets and deletes quotas (KIP-546).

@@ -1,10 +1,6 @@
-import AccessRequests
-import ApusCore
-import Authorization
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// CreateAcls, key 30, versions 1-3: adds ACLs. Existing ones are not added again.

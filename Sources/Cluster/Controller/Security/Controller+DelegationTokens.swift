@@ -1,11 +1,7 @@
-import AccessRequests
-import ApusCore
-package import Authorization
-import ClusterMetadata
-import KafkaPrimitives
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
+import Wire
 
 /// The delegation tokens of the cluster (KIP-48).
 ///

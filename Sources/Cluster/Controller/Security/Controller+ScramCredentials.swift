@@ -1,10 +1,7 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaPrimitives
-package import KafkaProtocol
-package import KafkaStoredMessages
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
+import Wire
 
 extension Controller {
     package typealias ScramUpsertion = AlterUserScramCredentialsRequest.ScramCredentialUpsertion

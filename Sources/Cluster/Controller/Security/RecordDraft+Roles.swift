@@ -1,7 +1,6 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 extension RecordDraft {
     /// Adds and removes members of a role, all or none. The names of the configs are the members.

@@ -1,6 +1,5 @@
-import ApusCore
-import ClusterMetadata
-import Liveness
+import Core
+import Metadata
 
 /// The sessions of brokers. They are not replicated, so each new controller creates them again.
 ///

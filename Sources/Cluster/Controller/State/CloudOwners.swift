@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 
 /// Counts the cloud partitions that each broker owns, and chooses new owners.
 ///

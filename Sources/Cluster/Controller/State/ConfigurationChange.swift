@@ -1,6 +1,6 @@
-import ApusCore
-package import ClusterMetadata
-package import KafkaProtocol
+import Core
+package import Messages
+package import Metadata
 
 /// What a request does to the dynamic configs of one resource. Its values are not validated yet.
 package struct ConfigurationChange: Equatable, Sendable {

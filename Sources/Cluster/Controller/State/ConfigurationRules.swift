@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// The properties of configs that the controller needs.
 package protocol ConfigurationRules: Sendable {

@@ -1,8 +1,6 @@
-package import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
-import Quotas
-import StateMachine
+package import Core
+import Messages
+import Metadata
 
 /// An error response with Kafka's code and message.
 package struct ControllerError: Error, Equatable, Sendable {

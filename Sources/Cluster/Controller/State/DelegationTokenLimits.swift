@@ -1,10 +1,7 @@
-package import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaStoredMessages
-import StateMachine
+package import Core
+import Messages
+import Metadata
+import Wire
 
 /// The lifetimes of delegation tokens.
 package struct DelegationTokenLimits: Hashable, Sendable {

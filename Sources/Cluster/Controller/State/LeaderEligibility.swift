@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 
 /// Determines which brokers can lead, including state changes that are not written yet.
 struct LeaderEligibility {

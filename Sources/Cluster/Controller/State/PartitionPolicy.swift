@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 
 /// The configs that affect elections, from an image and the defaults of this node.
 struct PartitionPolicy: Sendable {

@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 
 /// What the replicas of partitions without a leader have stated about their logs. Not replicated.
 ///

@@ -1,4 +1,4 @@
-import ClusterMetadata
+import Metadata
 
 /// The number of delegation tokens of each owner and of each requester.
 struct TokenCounts: Sendable {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Kafka's rules for topic names.
 package enum TopicName {

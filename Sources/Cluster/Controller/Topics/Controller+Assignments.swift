@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 
 extension Controller {
     /// The partitions of a new topic, placed automatically or as specified in the request.

@@ -1,8 +1,7 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaStoredMessages
-import Quotas
+import Core
+import Messages
+import Metadata
+import Wire
 
 /// What enters and leaves the bin. Decision 0041 has the design.
 extension Controller {

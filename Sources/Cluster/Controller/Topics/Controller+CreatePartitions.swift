@@ -1,9 +1,6 @@
-import ApusCore
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-import Quotas
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// CreatePartitions, key 37, versions 0-3: adds partitions to topics, except those of coordinators.

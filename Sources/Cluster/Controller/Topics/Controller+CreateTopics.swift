@@ -1,9 +1,6 @@
-import ApusCore
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-import Quotas
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// CreateTopics, key 19, versions 0-7: creates all valid topics of a request together.

@@ -1,10 +1,6 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-package import KafkaProtocol
-package import KafkaStoredMessages
-import Quotas
-package import StateMachine
+import Core
+package import Messages
+package import Metadata
 
 extension Controller {
     /// DeleteTopics, key 20, versions 0-6: moves topics to the bin, by name or from version 6 on also by id.

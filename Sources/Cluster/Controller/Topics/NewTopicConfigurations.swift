@@ -1,4 +1,4 @@
-import KafkaProtocol
+import Messages
 
 /// What the creators of topics are told of their configurations.
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// What a broker, or a node that is only a controller, tells the inspector.
 package struct BrokerHealth: Hashable, Sendable {

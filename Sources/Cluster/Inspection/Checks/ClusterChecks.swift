@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 
 /// The checks of the whole cluster. What a fenced broker or a disk explains becomes a consequence of its one finding.
 package struct ClusterChecks {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// All that the inspector has gathered for one inspection.
 package struct ClusterView: Sendable {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Finds share groups whose dead letters cannot be written.
 package enum DeadLetterCheck {

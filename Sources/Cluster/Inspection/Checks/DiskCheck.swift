@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Judges the log directories of one node, and forecasts when they are full.
 struct DiskCheck: Sendable {

@@ -1,6 +1,5 @@
-import ApusCore
-import ClusterMetadata
-import Liveness
+import Core
+import Metadata
 
 /// The check `failover`: the brokers that the controller has found silent or grey.
 enum FailoverCheck {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Finds share groups that keep jobs which have reached their limit of deliveries.
 package enum GivenUpCheck {

@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 
 /// Reports the recent `LogIncident`s of a broker, with one finding for each kind.
 enum IncidentCheck {

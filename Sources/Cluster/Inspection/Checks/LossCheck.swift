@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 
 /// Finds recent unclean elections that have lost records, or may have. All of them are one finding.
 enum LossCheck {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// What the checks need of the past of the metadata. Every broker keeps it, so a new inspector knows it too.
 package struct MetadataEvents: Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The checks that a node runs on its own samples. It keeps the trends, so they survive a change of the inspector.
 package struct NodeHealthChecks: Sendable {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// What a node measures of itself for each inspection.
 package struct NodeSample: Sendable {

@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 
 /// The partitions with missing replicas, by the broker that is missing.
 struct PartitionTally {

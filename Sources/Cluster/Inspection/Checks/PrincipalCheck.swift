@@ -1,6 +1,5 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
+import Core
+import Metadata
 
 /// Finds stored names that match no client. Kafka accepts them, so they are not refused.
 package enum PrincipalCheck {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Judges the rounds of one prober.
 package struct ProbeCheck: Sendable {

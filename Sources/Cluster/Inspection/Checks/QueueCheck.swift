@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Finds share groups in which an unfinished record holds up its partition.
 ///

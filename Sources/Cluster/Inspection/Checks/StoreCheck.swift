@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Judges the object store as one broker sees it.
 package struct StoreCheck: Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A problem that has lasted long enough to be reported.
 package struct Finding: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Decides from successive inspections when findings fire, change their severity and are resolved.
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 package enum Severity: String, CaseIterable, Comparable, Sendable {
     case warning

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// How long checks wait. Their times are stated for one inspection a minute, and shrink with a shorter interval.
 package struct Pace: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import ApusCore
-package import ClusterMetadata
+import Core
+package import Metadata
 
 /// The client traffic of one broker since its previous sample.
 package struct TrafficSample: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// What the inspectors have asked Kafka Connect to do with one connector.
 package struct ConnectorHistory: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// What a record of `__apus_history` contains. Inspection has the numbers 1 to 15. A number never changes its meaning.
 package struct HistoryKind: RawRepresentable, Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The probes of a period: one for each round and partition.
 package struct Availability: Hashable, Sendable {

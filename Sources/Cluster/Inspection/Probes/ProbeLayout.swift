@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 extension MetadataImage {
     /// Whether a broker probes: it is the active one with the lowest id in its zone.

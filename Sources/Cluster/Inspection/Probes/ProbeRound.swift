@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// How one probe of one partition ended.
 package struct ProbeResult: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The report of one day.
 package struct DailyReport: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Charts over the points of a day, as SVG.
 struct DayChart {

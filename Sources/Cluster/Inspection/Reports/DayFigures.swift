@@ -1,5 +1,4 @@
-package import ApusCore
-package import TimeZones
+package import Core
 
 /// The days of a time zone.
 package struct ReportCalendar: Sendable {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// The daily report as one HTML page. It has no script and loads nothing, so it can be mailed and printed.
 package struct ReportDocument {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A value that brokers store or exchange, as a version byte followed by JSON.
 ///

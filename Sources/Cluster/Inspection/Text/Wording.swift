@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Numbers and lists as they appear in findings and reports.
 package enum Wording {

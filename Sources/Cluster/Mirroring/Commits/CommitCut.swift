@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The staged commits that can be appended, so that each transaction is committed in all its partitions or in none.
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A commit marker that a leader has fetched and not appended.
 package struct StagedCommit: Equatable, Sendable {

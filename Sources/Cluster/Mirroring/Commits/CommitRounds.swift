@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// The keeper's side of the rounds that release staged commits. Its driver sends `request` to all brokers, again and again.
 ///

@@ -1,7 +1,6 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaRecords
+import Core
 import Replication
+import Wire
 
 /// The fetched batches of a partition that wait in memory, behind a commit marker that is not released yet.
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Offsets of groups that wait for staged commits. A transaction may have committed them, and a failover would abort its
 /// records. A later round copies them, so that they advance even if some commit is always staged.

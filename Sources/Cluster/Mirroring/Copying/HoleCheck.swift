@@ -1,6 +1,5 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaRecords
+import Core
+import Wire
 
 /// Shows that the holes in a first copy are harmless, however long it takes.
 ///

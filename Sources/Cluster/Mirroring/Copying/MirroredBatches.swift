@@ -1,8 +1,7 @@
-package import ApusCore
-package import ClusterMetadata
-package import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+package import Core
+import Messages
+package import Metadata
+import Wire
 
 /// How the batches of a source become those of one of our logs.
 package struct CopyRules: Sendable {

@@ -1,8 +1,7 @@
-package import ApusCore
-package import ClusterMetadata
-import KafkaPrimitives
-package import KafkaProtocol
-package import KafkaRecords
+package import Core
+package import Messages
+package import Metadata
+package import Wire
 
 /// The copy of one partition, by its leader in one epoch.
 ///

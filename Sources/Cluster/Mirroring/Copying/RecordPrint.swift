@@ -1,7 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-package import KafkaPrimitives
-package import KafkaRecords
+package import Core
+package import Metadata
+package import Wire
 
 /// What a record is compared by. Prints are valid only within one process.
 package struct RecordPrint: Equatable, Sendable {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Keeps the leader of a mirror from running away from its followers, as `acks=all` does for a producer.
 ///

@@ -1,8 +1,6 @@
-package import ApusCore
-package import KafkaPrimitives
-package import KafkaRecords
-package import SchemaFormats
-package import SchemaRegistry
+package import Core
+package import Schemas
+package import Wire
 
 /// Decides which schemas must be copied before some records are.
 ///

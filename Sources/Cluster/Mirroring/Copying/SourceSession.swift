@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 import Replication
 
 /// What is fetched from one broker of the source. With a fetch session, a request costs only as much as has changed.

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Decides how long a comparison of two logs waits for the next records of one side.
 package struct ComparisonPatience: Sendable {

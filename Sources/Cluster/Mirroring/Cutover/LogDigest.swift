@@ -1,6 +1,5 @@
-package import ApusCore
-import KafkaPrimitives
-package import KafkaRecords
+package import Core
+package import Wire
 
 /// The committed records of a part of a log, in a form that two clusters can be compared by.
 ///

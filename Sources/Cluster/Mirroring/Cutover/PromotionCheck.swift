@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// Why a topic is not promoted.
 package struct Difference: Equatable, Sendable {

@@ -1,7 +1,6 @@
-import ApusCore
-package import Authorization
-package import ClusterMetadata
-import KafkaPrimitives
+import Core
+package import Metadata
+import Wire
 
 /// Decides which ACLs of the source a link copies: those about what it mirrors.
 package struct AccessCopy: Equatable, Sendable {

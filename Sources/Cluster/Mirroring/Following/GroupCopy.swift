@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A committed offset. Its leader epoch is not copied, because it means nothing in our log.
 package struct GroupPosition: Equatable, Sendable {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// Decides whether the source of a promoted topic has records that were not copied.
 package struct LateWrites: Sendable {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// Decides when the keeper of a link makes a round, and what it reports.
 package struct LinkKeeping: Sendable {

@@ -1,6 +1,5 @@
-import ApusCore
-package import Authorization
-package import ClusterMetadata
+import Core
+package import Metadata
 
 /// Decides which members of the source's roles a link copies: those of the roles that its ACLs name.
 ///

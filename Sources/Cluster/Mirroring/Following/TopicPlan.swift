@@ -1,6 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
 import Configuration
+package import Core
+package import Metadata
 
 /// A topic of the source.
 package struct SourceTopic: Equatable, Sendable {

@@ -1,5 +1,5 @@
-package import ApusCore
-import ClusterMetadata
+package import Core
+import Metadata
 
 /// A mirror topic, as its cluster describes it to the next mirror of a chain.
 package struct UpstreamTopic: Equatable, Sendable {

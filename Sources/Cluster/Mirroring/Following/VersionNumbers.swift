@@ -1,5 +1,5 @@
-import ApusCore
-package import SchemaRegistry
+import Core
+package import Schemas
 
 /// Decides which numbers the source's versions have here.
 ///

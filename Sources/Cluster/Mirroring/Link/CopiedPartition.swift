@@ -1,9 +1,8 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Core
+import Messages
+import Metadata
 import Replication
+import Wire
 
 /// A mirror partition that this broker leads in one epoch: its `PartitionCopy`, its route, and what it waits for.
 struct CopiedPartition {

@@ -1,6 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-package import KafkaProtocol
+package import Core
+package import Messages
+package import Metadata
 
 /// What the driver of a `LinkCopy` does, with the input that takes the result.
 package enum CopyEffect: Equatable {

@@ -1,5 +1,5 @@
-import ApusCore
-package import ClusterMetadata
+import Core
+package import Metadata
 
 /// A leader of the source does not continue one of our logs.
 package struct CopyVerdict: Equatable, Sendable {

@@ -1,7 +1,7 @@
-package import ApusCore
-package import KafkaProtocol
-package import KafkaRecords
+package import Core
+package import Messages
 package import Replication
+package import Wire
 
 /// What a `LinkCopy` may read during an input. Reading changes nothing.
 package protocol CopyView {

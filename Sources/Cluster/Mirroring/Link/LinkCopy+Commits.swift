@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 import Replication
 
 /// A leader's side of the `CommitRounds`.

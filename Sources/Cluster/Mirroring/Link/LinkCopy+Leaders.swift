@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 import Replication
 
 /// Finds the leaders at the source, and keeps a line to each leader.

@@ -1,5 +1,5 @@
-package import ApusCore
-import ClusterMetadata
+package import Core
+import Metadata
 
 /// Reports the progress, and repeats gaps and failures until the metadata shows them.
 extension LinkCopy {

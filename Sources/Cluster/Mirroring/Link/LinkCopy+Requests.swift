@@ -1,7 +1,7 @@
-package import ApusCore
-import ClusterMetadata
-package import KafkaPrimitives
+package import Core
+import Metadata
 import Replication
+import Wire
 
 /// Decides what is read next, from the source and from our own logs.
 extension LinkCopy {

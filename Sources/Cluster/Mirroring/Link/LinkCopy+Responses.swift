@@ -1,9 +1,9 @@
-package import ApusCore
-import ClusterMetadata
-package import KafkaPrimitives
-package import KafkaProtocol
+package import Core
+package import Messages
+import Metadata
 import Replication
-package import SchemaRegistry
+package import Schemas
+import Wire
 
 /// Turns the responses of the source into appends.
 extension LinkCopy {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 import Replication
 
 /// The copy of all partitions of one link that this broker leads.

@@ -1,8 +1,6 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaRecords
-import SchemaFormats
-import SchemaRegistry
+import Core
+import Schemas
+import Wire
 
 /// For each schema of an import: true if it is here now, and false if the source does not have it.
 package typealias SchemaOutcomes = [SchemaWatch.Need: Result<Bool, MirrorProblem>]

@@ -1,5 +1,5 @@
-import ApusCore
-import KafkaProtocol
+import Core
+import Messages
 import Replication
 
 /// The partitions that one broker of the source leads, with one request in flight. A line ends with its connection.

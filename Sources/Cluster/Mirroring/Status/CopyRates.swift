@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// How fast one broker copies, over the last seconds.
 struct CopyRates: Sendable {

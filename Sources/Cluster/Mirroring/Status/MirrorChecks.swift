@@ -1,6 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
 package import Inspection
+package import Metadata
 
 /// The findings about one link, as one broker sees it.
 package struct MirrorChecks {

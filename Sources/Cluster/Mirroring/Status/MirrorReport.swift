@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// What keeps a link from copying.
 package struct MirrorProblem: Error, Hashable, CustomStringConvertible {

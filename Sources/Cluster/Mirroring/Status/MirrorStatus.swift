@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// The lag of some partitions.
 package struct MirrorLag: Equatable, Sendable {

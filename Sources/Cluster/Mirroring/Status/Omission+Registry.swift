@@ -1,5 +1,5 @@
-import ApusCore
-package import SchemaRegistry
+import Core
+package import Schemas
 
 extension Omission {
     /// Begins the name of an omission that is about one subject.

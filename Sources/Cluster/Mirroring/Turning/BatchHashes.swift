@@ -1,6 +1,5 @@
-package import ApusCore
-package import KafkaPrimitives
-package import KafkaRecords
+package import Core
+package import Wire
 
 /// Stands for the batches of a fetch, so that two sites can compare their logs without sending records.
 package struct BatchHashes: Equatable, Sendable {

@@ -1,6 +1,5 @@
-package import ApusCore
-package import KafkaPrimitives
-package import KafkaRecords
+package import Core
+package import Wire
 
 /// The logs of a topic on both sides. It decides between resuming, cutting and copying anew.
 package struct ComparedTopic: Equatable, Sendable {

@@ -1,7 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-package import KafkaPrimitives
-package import KafkaRecords
+package import Core
+package import Metadata
+package import Wire
 
 /// Finds the offset up to which our log and that of the new source are equal. A result that is too low only sets more aside.
 ///

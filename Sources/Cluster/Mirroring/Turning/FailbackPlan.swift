@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// Decides the next step of the cluster that becomes the mirror. It keeps no state, so any broker can continue.
 ///

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// What the target of a link tells its source, so that the source can become its mirror.
 ///

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// The transactions that a cut has opened again, and whose markers have not come from the source yet.
 ///

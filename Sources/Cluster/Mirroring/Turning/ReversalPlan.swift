@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// The next step of a reversal, at the cluster that becomes the source.
 ///

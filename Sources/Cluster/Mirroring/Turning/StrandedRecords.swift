@@ -1,7 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-package import KafkaPrimitives
-package import KafkaRecords
+package import Core
+package import Metadata
+package import Wire
 
 /// Chooses the records of a partition that a failback keeps in an `AsideTopic`.
 package struct StrandedRecords: Sendable {

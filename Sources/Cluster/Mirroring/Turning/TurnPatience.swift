@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Why a turn cannot take its next step.
 package struct TurnHalt: Error, Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// How far a *turn* has come: a failback or a reversal.
 package struct TurnProgress: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Decides the offsets of one of our groups before its topics follow the new source.
 ///

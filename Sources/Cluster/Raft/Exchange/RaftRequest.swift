@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A request between replicas of the metadata log, without fields that only the wire protocol needs.
 package enum RaftRequest: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The response to a `RaftRequest`. Each response contains the leader and the epoch known to the sender.
 package enum RaftResponse: Hashable, Sendable {

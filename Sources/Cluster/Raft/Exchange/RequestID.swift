@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Identifies a received request that waits for `RaftEffect.respond`. Assigned by the driver.
 package struct InboundRequestID: IntegerValue {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A request to the leader to change the voter set (KIP-853).
 package enum VoterRequest: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The properties of a log that elections and replication need: its start, its end, and the start offset of each epoch.
 ///

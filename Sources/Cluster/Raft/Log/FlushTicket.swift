@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The part of the log that is durable when a flush that starts now has completed.
 ///

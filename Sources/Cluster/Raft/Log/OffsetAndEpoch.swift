@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A log end offset with the epoch of the last record (0 if there is none).
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A wrong address, or a violation of the Raft protocol by another replica. Possible causes of a violation are lost
 /// state or another quorum at the same address.

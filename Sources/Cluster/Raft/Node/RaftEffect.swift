@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The actions of the driver. It must execute them strictly in order and before it passes the next input to `RaftNode`.
 ///

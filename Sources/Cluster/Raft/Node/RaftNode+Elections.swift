@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Elections: requests for votes and their responses.
 extension RaftNode {

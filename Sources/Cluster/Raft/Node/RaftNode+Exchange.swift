@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Requests, responses and failures of other replicas.
 extension RaftNode {

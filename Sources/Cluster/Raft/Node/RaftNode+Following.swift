@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Replicas that are not the leader: they find the leader, fetch from it, and detect its failure.
 extension RaftNode {

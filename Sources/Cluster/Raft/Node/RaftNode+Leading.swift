@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// The leader: it responds to fetches, computes the high watermark, and announces itself to the voters.
 extension RaftNode {

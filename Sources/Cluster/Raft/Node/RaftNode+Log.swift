@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Inputs of the driver about the log and its snapshots.
 extension RaftNode {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Who the voters are, and where the other replicas listen.
 extension RaftNode {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The leader checks an address of its own before it records it.
 ///

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// A leader that answers nothing and closes nothing. After `silenceMax`, voters act as if the connection were lost.
 /// Observers ask the other voters, and follow the old leader until one of them knows better.

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// What a replica contributes to its quorum at the moment.
 package struct RaftStatus: Hashable, Sendable {

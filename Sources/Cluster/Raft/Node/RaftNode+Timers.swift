@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Timers. Expired deadlines are handled at the end of every input, and one timer covers all later deadlines.
 extension RaftNode {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// The role transitions listed in `RaftRole`.
 extension RaftNode {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The leader changes the voter set (KIP-853).
 ///

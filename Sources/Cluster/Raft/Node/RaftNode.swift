@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A replica of the metadata log, implemented as a state machine without I/O.
 ///

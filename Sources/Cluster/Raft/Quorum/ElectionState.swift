@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The durable election state of a replica: its epoch, and the leader and its vote in this epoch.
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Identifies a replica of the metadata log: its node id and the id of its log directory (KIP-853).
 ///

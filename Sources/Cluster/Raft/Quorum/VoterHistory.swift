@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The voter sets in a log and its latest snapshot (KIP-853).
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The voters of the quorum in ascending order of node id. A replica that knows no voters has an empty set.
 package struct VoterSet: Hashable, Sendable {

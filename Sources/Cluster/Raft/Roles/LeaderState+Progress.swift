@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Tracks the replicas that fetch from the leader.
 extension LeaderState {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The state of a leader.
 package struct LeaderState: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The local replica, the voters, and the timeouts.
 package struct RaftConfiguration: Hashable, Sendable {

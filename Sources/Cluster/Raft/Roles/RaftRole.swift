@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The role of a replica in its epoch. The epoch, its leader and the vote are stored in
 /// `RaftNode.election`, because they must survive role changes and restarts.

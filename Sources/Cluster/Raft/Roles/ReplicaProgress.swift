@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The leader's view of another replica.
 package struct ReplicaProgress: Hashable, Sendable {

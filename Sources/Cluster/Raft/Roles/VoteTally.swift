@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// The state of the vote requests of an election.
 package struct VoteTally: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// The change of the voter set that a leader works on. There is at most one.
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Identifies a partition in a fetch request: by topic id from version 13 on, by topic name before.
 ///

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// An incremental fetch session: its partitions, and the last response for each of them.
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The fields of a fetch request that concern its session.
 package struct FetchSessionRequest: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The client's side of one fetch session (KIP-227): which id and epoch the next request carries.
 ///

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// What a fetcher knows of one partition.
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The partitions that this broker fetches from one leader. Builds the fetch requests and interprets the responses.
 ///

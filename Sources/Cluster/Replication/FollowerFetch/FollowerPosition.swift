@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The position of a follower in a partition, which it sends in its next fetch.
 package struct FollowerPosition: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A pause that doubles with each consecutive failure, up to a maximum.
 package struct Backoff: Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Limits a byte rate by returning how long to pause after each transfer.
 package struct ByteRateLimit: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The state of a broker in the metadata image that is relevant to the ISR (KIP-841, KIP-903).
 package struct BrokerStatus: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// One partition of a follower's fetch request.
 package struct FollowerFetch: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Identifies a proposed ISR change of a replica.
 package struct ISRProposalID: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Says when a leader may acknowledge records that no follower has yet, as `acks=1` asks in a topic that is not durable.
 ///

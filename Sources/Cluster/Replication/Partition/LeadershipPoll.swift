@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Asks the followers whether a leader is still the leader, without an append.
 ///

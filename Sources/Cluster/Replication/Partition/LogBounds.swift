@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The log start offset and the log end offset. Besides epoch end offsets, replication needs nothing else of the log.
 package struct LogBounds: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The log of a mirror partition on its leader.
 package struct MirroredLog: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The committed state of a partition in the metadata image.
 package struct PartitionAssignment: Equatable, Sendable {

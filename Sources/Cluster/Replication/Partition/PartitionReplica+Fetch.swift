@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 extension PartitionReplica {
     /// Handles a follower's fetch on the leader. The fetch offset is the follower's log end offset.

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Records that must be flushed before they are acknowledged, because of the topic's `flush.messages`.
 package struct DueFlush: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 extension PartitionReplica {
     /// The lowest log start offset of the leader and its live followers, or `nil` if this replica is not leader.

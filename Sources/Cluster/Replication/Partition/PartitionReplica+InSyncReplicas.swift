@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 extension PartitionReplica {
     /// Proposes to remove lagging followers from the ISR, and completes produce requests that timed out. Call it at

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 extension PartitionReplica {
     /// Applies a new state of the partition from the metadata image. The replica becomes leader or follower, or keeps

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The range of offsets that a ListOffsets request can see.
 package struct ListOffsetsLimit: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 extension PartitionReplica {
     /// Checks whether a produce request with these acknowledgements can be appended. Must be called under the lock

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The replication state of one replica on one broker. It makes all decisions about leading and following, but does no
 /// I/O.

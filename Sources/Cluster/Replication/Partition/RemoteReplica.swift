@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The leader's view of a follower: its log end offset and when it was last caught up.
 ///

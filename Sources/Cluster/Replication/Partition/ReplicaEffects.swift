@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The actions that the driver must execute after one or more inputs of a `PartitionReplica`.
 ///

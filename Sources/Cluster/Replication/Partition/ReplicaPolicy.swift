@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The settings that affect the replication of a partition.
 package struct ReplicaPolicy: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The current role of a replica. `PartitionReplica` lists the transitions.
 package enum ReplicaRole: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Decides which records of a replica no longer wait for the table of their topic.
 ///

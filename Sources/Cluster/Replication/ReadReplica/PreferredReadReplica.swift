@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The rack of one replica's broker.
 package struct ReplicaRack: Equatable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The parts of a disk's logs in which readers have met damage. They take turns, one step at a time.
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Spreads the reading of many logs or objects evenly over an interval.
 package struct ScrubPass<Key: Sendable>: Sendable {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Identifies a delayed fetch request. Assigned by the driver.
 package struct FetchWaiterID: Hashable, Sendable {

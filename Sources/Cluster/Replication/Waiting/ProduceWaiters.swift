@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Identifies one partition of a delayed produce request. Assigned by the driver.
 package struct ProduceWaiterID: Hashable, Sendable {

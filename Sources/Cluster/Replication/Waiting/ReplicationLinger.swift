@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// How soon the fetches that wait for appended records must be woken.
 package enum AppendUrgency: Equatable, Sendable {

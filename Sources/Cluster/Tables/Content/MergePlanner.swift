@@ -1,6 +1,5 @@
-import ApusCore
-import ClusterMetadata
-import Iceberg
+import Core
+import Metadata
 
 /// Chooses files to merge, and gives each to one broker at a time.
 ///

@@ -1,8 +1,5 @@
-import ApusCore
-import Iceberg
-import KafkaPrimitives
-import Parquet
-import TableRows
+import Core
+import Wire
 
 /// The objects that a draft becomes, and the table after them.
 struct TableCommit {

@@ -1,9 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import Iceberg
-import KafkaPrimitives
-import Parquet
-import TableRows
+import Core
+import Metadata
+import Wire
 
 /// A table as one metadata file describes it, with the files of the current snapshot.
 struct TableContent: Sendable {

@@ -1,7 +1,5 @@
-import ApusCore
-import ClusterMetadata
-import Iceberg
-import TableRows
+import Core
+import Metadata
 
 /// The changes for one commit, applied to a copy of the table.
 struct TableDraft {

@@ -1,5 +1,4 @@
-import ApusCore
-import Iceberg
+import Core
 
 /// The rounds and merges that a new generation has overtaken, and that have not committed since.
 ///

@@ -1,8 +1,6 @@
-package import ApusCore
-import ClusterMetadata
-import Iceberg
-package import KafkaPrimitives
-package import StateMachine
+package import Core
+package import Metadata
+import Wire
 
 /// All tables of the cluster, for one leadership of `__apus_tables`.
 ///

@@ -1,8 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-package import Iceberg
-package import KafkaPrimitives
-package import StateMachine
+package import Core
+package import Metadata
+import Wire
 
 /// What the coordinator asks of its driver.
 package enum TableEffect: Equatable, Sendable {

@@ -1,10 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import Iceberg
-import KafkaPrimitives
-import Parquet
-import StateMachine
-import TableRows
+import Core
+import Metadata
+import Wire
 
 /// The life of one table on the coordinator.
 ///

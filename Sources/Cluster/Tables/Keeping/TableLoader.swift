@@ -1,6 +1,5 @@
-import ApusCore
-import Iceberg
-import KafkaPrimitives
+import Core
+import Wire
 
 /// Finds the metadata file from which a table continues, and reads it with its manifests.
 ///

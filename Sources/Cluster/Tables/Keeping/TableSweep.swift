@@ -1,5 +1,4 @@
-import Iceberg
-import KafkaPrimitives
+import Wire
 
 /// Deletes the files of earlier generations that the first commit of a generation does not name.
 ///

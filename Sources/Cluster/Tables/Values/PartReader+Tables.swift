@@ -1,7 +1,5 @@
-import ApusCore
-import Iceberg
-import KafkaPrimitives
-import TableRows
+import Core
+import Wire
 
 // The types of `Iceberg` and `TableRows` have encodings of their own, which payloads carry as text.
 extension PartReader {

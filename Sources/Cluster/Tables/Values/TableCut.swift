@@ -1,6 +1,4 @@
-package import ApusCore
-package import Iceberg
-import TableRows
+package import Core
 
 /// The rows of one partition that a table removes, because the end of the log was truncated.
 package struct TableCut: Equatable, Sendable {

@@ -1,6 +1,6 @@
-package import ApusCore
-package import KafkaPrimitives
-package import StateMachine
+package import Core
+package import Metadata
+package import Wire
 
 /// The last record of each table in `__apus_tables`, on the leader of its only partition.
 ///

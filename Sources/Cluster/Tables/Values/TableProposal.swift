@@ -1,6 +1,5 @@
-package import ApusCore
-import ClusterMetadata
-package import Iceberg
+package import Core
+import Metadata
 
 /// Files that a broker has stored, for one commit. The coordinator takes all of it or nothing.
 package struct TableProposal: Equatable, Sendable {

@@ -1,6 +1,4 @@
-package import ApusCore
-package import Iceberg
-package import TableRows
+package import Core
 
 /// What a partition leader asks of the coordinator.
 package struct TableRequest: Equatable, Sendable {

@@ -1,5 +1,4 @@
-package import ApusCore
-package import Iceberg
+package import Core
 
 /// What every broker knows about the last commit of a table.
 package struct TableSummary: Equatable, Sendable {

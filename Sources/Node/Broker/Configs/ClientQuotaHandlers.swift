@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import Serving
 
 /// DescribeClientQuotas, key 48, versions 0-1: the quotas of the entities that match a filter, in order.

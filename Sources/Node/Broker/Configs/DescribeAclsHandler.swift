@@ -1,10 +1,9 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import Networking
 import Serving
-import Telemetry
+import System
 
 /// DescribeAcls, key 29, versions 0-3: the ACLs that match a filter, by resource. Brokers and controllers use the same
 /// handler.

@@ -1,11 +1,10 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
 import Configuration
 import Controller
-import KafkaPrimitives
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import Serving
+import Wire
 
 /// DescribeConfigs, key 32, versions 0-4: the configurations of topics and nodes, with the source of each value.
 /// Brokers and controllers use the same handler for their own configurations.

@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import Serving
 
 /// ListConfigResources, key 74, versions 0-1: the names of the resources that can have configs.

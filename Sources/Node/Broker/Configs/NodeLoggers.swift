@@ -1,12 +1,10 @@
-package import ApusCore
-import Authorization
-import ClusterMetadata
 import Configuration
-import KafkaPrimitives
-import KafkaProtocol
-import NodeConfigs
+package import Core
+import Messages
+import Metadata
 package import Serving
-package import Telemetry
+package import System
+import Wire
 
 /// The resource BROKER_LOGGER of DescribeConfigs and IncrementalAlterConfigs: the log levels of this process (KIP-412). A
 /// change lasts until the process ends.

@@ -1,9 +1,7 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import Networking
-import RemoteTier
 import Replicas
 import Replication
 import Serving

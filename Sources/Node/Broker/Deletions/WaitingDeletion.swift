@@ -1,8 +1,8 @@
-import ApusCore
-import EventLoop
-import KafkaProtocol
+import Core
+import Messages
 import Replicas
 import Serving
+import System
 
 /// A DeleteRecords request. The response is sent when the live replicas of all its partitions have advanced their log
 /// start offsets, or after the timeout.

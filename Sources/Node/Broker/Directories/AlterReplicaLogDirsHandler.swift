@@ -1,8 +1,8 @@
-import ApusCore
-import EventLoop
-package import KafkaProtocol
+import Core
+package import Messages
 import Replicas
 import Serving
+import System
 
 /// AlterReplicaLogDirs, key 34, versions 0-2: moves replicas between the log directories of this broker. It responds when
 /// the moves have begun.

@@ -1,8 +1,8 @@
-import ApusCore
-import FileSystem
-import KafkaProtocol
+import Core
+import Messages
 import Replicas
 import Serving
+import System
 
 /// DescribeLogDirs, key 35, versions 0-5: the log directories of this broker with the size of every replica and future
 /// log.

@@ -1,5 +1,5 @@
-import ApusCore
-import KafkaProtocol
+import Core
+import Messages
 import Replication
 import Serving
 

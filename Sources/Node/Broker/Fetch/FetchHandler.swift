@@ -1,12 +1,11 @@
-import ApusCore
-import EventLoop
-import KafkaProtocol
+import Core
+import Messages
 import Networking
 import Replicas
 import Replication
 import Serving
 import Synchronization
-import Throughput
+import System
 
 /// Fetch, key 1, versions 0-18, for consumers and followers.
 ///

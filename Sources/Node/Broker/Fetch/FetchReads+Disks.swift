@@ -1,11 +1,10 @@
-import ApusCore
-import ClusterMetadata
-import ColdReads
-import KafkaPrimitives
+import Core
+import Metadata
 import Networking
 import Replicas
 import Replication
 import Serving
+import Wire
 
 /// The records that are not in memory.
 extension FetchReads {

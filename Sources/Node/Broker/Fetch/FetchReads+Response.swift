@@ -1,18 +1,15 @@
-import ApusCore
-import ClusterMetadata
-import ColdReads
 import Configuration
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Messages
+import Metadata
 import Networking
-import PageCaching
 import Replicas
 import Replication
 import Serving
 import Synchronization
+import System
+import Wire
 
 extension FetchReads {
     /// Responds with what was read, and updates the fetch session.

@@ -1,9 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import EventLoop
+import Core
+import Metadata
 import Replicas
 import Replication
 import Serving
+import System
 
 extension FetchReads {
     /// Whether the follower gets no records of `replica` now, because replication is throttled. Replicas in the ISR are

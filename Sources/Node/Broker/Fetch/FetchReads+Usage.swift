@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
 import Configuration
+import Core
+import Metadata
 import Replicas
 import Serving
 

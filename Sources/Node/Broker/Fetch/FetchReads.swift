@@ -1,17 +1,15 @@
-import ApusCore
-import ClusterMetadata
-import ColdReads
 import Configuration
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Messages
+import Metadata
 import Networking
 import Replicas
 import Replication
 import Serving
 import Synchronization
+import System
+import Wire
 
 /// The partitions of a fetch request, and what was last read from them.
 struct FetchReads {

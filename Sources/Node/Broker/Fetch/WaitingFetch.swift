@@ -1,17 +1,15 @@
-import ApusCore
-import ClusterMetadata
-import ColdReads
 import Configuration
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Messages
+import Metadata
 import Networking
 import Replicas
 import Replication
 import Serving
 import Synchronization
+import System
+import Wire
 
 /// A fetch request that is being processed. It reads its partitions immediately, and again whenever one of them
 /// changes, until there is enough data or `max.wait.ms` has elapsed. Settled partitions of a follower's session are read

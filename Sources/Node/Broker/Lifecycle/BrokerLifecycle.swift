@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Decides when a broker registers, requests to be unfenced, sends heartbeats, and shuts down.
 ///

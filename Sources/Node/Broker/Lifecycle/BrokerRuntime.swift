@@ -1,19 +1,15 @@
-package import ApusCore
-package import ClusterMetadata
 import Configuration
 import Controller
-import EventLoop
-import KafkaProtocol
-import LogStorage
-import Networking
-package import RemoteTier
+package import Core
+import Log
+import Messages
+package import Metadata
+package import Networking
 package import Replicas
 import Replication
-package import RequestChannels
 package import Serving
 package import Synchronization
-package import Telemetry
-import WriteAheadLog
+package import System
 
 /// The broker role of a node: registers with the controller, opens the logs of its replicas, publishes the metadata
 /// behind them, and shuts down.

@@ -1,7 +1,7 @@
-import ApusCore
-import KafkaPrimitives
-import RemoteTier
+import Core
+import Replicas
 import Serving
+import Wire
 
 extension ContractTrials {
     /// The payload is a `TrialStep`, and the reply its `Finding`.

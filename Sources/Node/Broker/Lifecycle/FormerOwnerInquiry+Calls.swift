@@ -1,8 +1,7 @@
-import ApusCore
-import KafkaPrimitives
-import RemoteTier
+import Core
+import Replicas
 import Serving
-import WriteAheadLog
+import Wire
 
 extension FormerOwnerInquiry {
     /// It has no payload. The reply is a `FormerOwners.Report`.

@@ -1,4 +1,4 @@
-package import ClusterMetadata
+package import Metadata
 package import Replicas
 import Serving
 import Synchronization

@@ -1,8 +1,7 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
 import Controller
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import Networking
 import Replicas
 import Serving

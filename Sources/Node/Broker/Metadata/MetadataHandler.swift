@@ -1,13 +1,12 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
 import Configuration
 import Controller
-import EventLoop
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import Networking
 import Replicas
 import Serving
+import System
 
 /// Metadata, key 3, versions 0-13: brokers, topics and leaders. Creates missing topics if allowed.
 ///

@@ -1,12 +1,10 @@
-import ApusCore
-package import ClusterMetadata
 import Configuration
-import EventLoop
-import FileSystem
-import LogStorage
+import Core
+import Log
+package import Metadata
 package import Replicas
 package import Serving
-package import Telemetry
+package import System
 
 /// The metrics of the broker role: traffic, replicas and logs.
 package final class BrokerMetrics: NodeComponent {

@@ -1,8 +1,7 @@
-import ApusCore
-import EventLoop
-import LogStorage
+import Core
+import Log
 import Replicas
-import Telemetry
+import System
 
 extension CompactionStatus {
     /// Registers the equivalents of Kafka's `LogCleaner` and `LogCleanerManager` metrics.

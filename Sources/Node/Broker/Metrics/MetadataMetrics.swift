@@ -1,8 +1,7 @@
-package import ApusCore
-package import ClusterMetadata
-package import EventLoop
+package import Core
+package import Metadata
 package import Serving
-package import Telemetry
+package import System
 
 /// The metrics of the cluster metadata, which all nodes have.
 package final class MetadataMetrics: Sendable {

@@ -1,16 +1,14 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import ColdReads
 import Configuration
-import EventLoop
-import KafkaProtocol
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Messages
+import Metadata
 import Networking
 import Replicas
 import Replication
 import Serving
+import System
+import Wire
 
 /// ListOffsets, key 2, versions 0-11: offsets by timestamp.
 ///

@@ -1,6 +1,6 @@
-import ApusCore
-import Authorization
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import Replicas
 import Replication
 import Serving

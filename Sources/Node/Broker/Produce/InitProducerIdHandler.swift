@@ -1,11 +1,9 @@
-import ApusCore
-import Authorization
 import Configuration
-import Coordinators
-import KafkaProtocol
+import Coordination
+import Core
+import Messages
+import Metadata
 import Serving
-import StateMachine
-import Transactions
 
 /// InitProducerId, key 22, versions 0-5: the id and epoch of an idempotent or transactional producer.
 ///

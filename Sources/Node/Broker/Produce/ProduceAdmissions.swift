@@ -1,7 +1,6 @@
-import ApusCore
-import Coordinators
-import EventLoop
-import StateMachine
+import Core
+import Metadata
+import System
 
 /// A transactional producer and a partition, for which the coordinator verifies the transaction.
 struct ProduceAdmission: Hashable, Sendable {

@@ -1,15 +1,14 @@
-import ApusCore
-import ClusterMetadata
 import Configuration
-import EventLoop
-import KafkaProtocol
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Messages
+import Metadata
 import Networking
 import Replicas
 import Replication
 import Serving
-import Telemetry
+import System
+import Wire
 
 /// The steps around the append to the log.
 extension ProduceCall {

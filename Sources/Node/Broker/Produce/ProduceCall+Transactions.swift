@@ -1,14 +1,12 @@
-import ApusCore
-import Coordinators
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import LogStorage
+import Coordination
+import Core
+import Log
+import Messages
+import Metadata
 import Replicas
 import Serving
-import StateMachine
-import Transactions
+import System
+import Wire
 
 extension ProduceCall {
     /// Before the first batch of a producer in the partition, the coordinator verifies the transaction. Later batches of

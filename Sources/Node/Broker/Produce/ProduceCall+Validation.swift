@@ -1,10 +1,9 @@
-import ApusCore
-import EventLoop
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
+import Core
+import Log
 import Replicas
 import Serving
+import System
+import Wire
 
 extension ProduceCall {
     enum Validation {

@@ -1,17 +1,15 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
 import Configuration
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Messages
+import Metadata
 import Networking
 import Replicas
 import Replication
 import Serving
 import Synchronization
+import System
+import Wire
 
 /// Takes the batches of a produce request through their steps, one partition after the other.
 ///

@@ -1,7 +1,5 @@
-import ApusCore
-package import ColdReads
-package import Coordinators
-import KafkaProtocol
+import Core
+import Messages
 import Networking
 package import Replicas
 package import Serving

@@ -1,9 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Metadata
 import Replicas
 import Serving
+import Wire
 
 /// A valid batch on its way to the log.
 struct ProducedBatch {

@@ -1,15 +1,12 @@
-import ApusCore
-import ClusterMetadata
-import ColdReads
-import EventLoop
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Metadata
 import Replicas
 import Replication
 import Serving
 import Synchronization
-import Telemetry
+import System
+import Wire
 
 /// A batch that the log took for a retry by its sequence numbers alone.
 struct DoubtfulRetry: Sendable {

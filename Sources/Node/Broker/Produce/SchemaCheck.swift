@@ -1,11 +1,7 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaRecords
-import SchemaCatalog
-import SchemaFormats
-import SchemaLanguage
-import SchemaRegistry
+import Core
+import Schemas
 import Serving
+import Wire
 
 /// Compares the schemas that the records of a batch name with one state of the registry. It does not decode their data.
 ///

@@ -1,10 +1,8 @@
 package import Configuration
-package import Coordinators
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
-package import SchemaCatalog
+import Log
+package import Schemas
 package import Serving
+import Wire
 
 /// Lets a batch pass if its records name schemas that are registered under their subjects. Thread-safe.
 ///

@@ -1,7 +1,6 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Wire
 
 /// A batch that takes too long for a data loop: it is large when it is decompressed, or the topic compresses it again.
 ///

@@ -1,8 +1,8 @@
-import ApusCore
-import EventLoop
+import Core
 import Replicas
 import Replication
 import Serving
+import System
 
 /// Suspends a produce request while one of its partitions is taken over. The partition wakes it like a fetch.
 ///

@@ -1,16 +1,12 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Core
+import Messages
+import Metadata
 import Networking
 import Replicas
 import Replication
 import Serving
-import StateMachine
-import Throughput
+import System
+import Wire
 
 /// A produce request that is being processed. It collects the results of its partitions, some of which may wait for
 /// their replicas.

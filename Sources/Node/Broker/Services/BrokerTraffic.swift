@@ -1,6 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-import Telemetry
+package import Core
+package import Metadata
+import System
 
 /// Traffic counters of this broker for all topics. Counting is atomic and possible under any lock.
 package final class BrokerTraffic: Sendable {

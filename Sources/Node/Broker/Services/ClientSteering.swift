@@ -1,6 +1,6 @@
-package import ApusCore
-import ClusterMetadata
 package import Configuration
+package import Core
+import Metadata
 import Networking
 import Replicas
 package import Serving

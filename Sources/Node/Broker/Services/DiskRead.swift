@@ -1,11 +1,10 @@
-import ApusCore
-import ColdReads
-import KafkaPrimitives
-import LogStorage
+import Core
+import Log
 import Networking
 import Replicas
 import Replication
 import Synchronization
+import Wire
 
 /// All that one fetch needs from one disk, as one piece of work for a thread: searches, checks, conversions and copies.
 ///

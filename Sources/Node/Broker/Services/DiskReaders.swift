@@ -1,10 +1,9 @@
-import ApusCore
-import ColdReads
 import Configuration
-import EventLoop
+import Core
 import Networking
 import Replicas
 import Synchronization
+import System
 
 /// The threads that read logs for clients, and the reads that were too slow for their fetch. Thread-safe.
 final class DiskReaders: Sendable {

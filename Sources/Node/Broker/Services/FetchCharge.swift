@@ -1,12 +1,10 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
 import Configuration
-import EventLoop
-import Metering
+import Core
+import Metadata
 import Replicas
+import Replication
 import Serving
-import Throughput
+import System
 
 /// Counts the records of a response: in the traffic of the broker and of their partitions, in the ledger, and against the
 /// throughput of the cluster. A follower's records are metered only if they leave the zone. The topics of the inspection are

@@ -1,8 +1,8 @@
-import ApusCore
-import FileSystem
-import KafkaPrimitives
+import Core
 import Networking
 import Replicas
+import System
+import Wire
 
 /// Counts the memory that a client holds if it stops reading.
 extension FetchReply {

@@ -1,7 +1,6 @@
-import ApusCore
-import ClusterMetadata
-package import ColdReads
 import Configuration
+import Core
+import Metadata
 package import Replicas
 import Replication
 package import Serving

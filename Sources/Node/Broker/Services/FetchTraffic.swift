@@ -1,5 +1,5 @@
 import Synchronization
-package import Telemetry
+package import System
 
 /// Record bytes fetched by consumers or by followers, in total and by rack.
 ///

@@ -1,6 +1,5 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
+import Core
+import Metadata
 import Serving
 
 /// The address of a broker on a listener.

@@ -1,9 +1,7 @@
-package import ApusCore
-import Authorization
-package import ClusterMetadata
-import Metering
+package import Core
+package import Metadata
+import Replication
 package import Serving
-import Throughput
 
 /// Counts the files of tables like fetched records: against the reader's quota and the cluster's throughput, and in the ledger.
 /// Thread-safe.

@@ -1,9 +1,9 @@
-package import ApusCore
-import EventLoop
+package import Core
 import Networking
+package import Replication
 import Serving
 import Synchronization
-package import Throughput
+import System
 
 /// Holds the clients of this broker to its leases of the cluster's throughput. Thread-safe.
 ///

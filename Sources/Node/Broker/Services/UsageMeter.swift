@@ -1,8 +1,8 @@
-import ApusCore
-import ClusterMetadata
-import LogStorage
-package import Metering
+import Core
+import Log
+import Metadata
 import Replicas
+package import Replication
 import Serving
 import Synchronization
 

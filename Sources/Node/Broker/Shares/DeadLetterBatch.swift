@@ -1,8 +1,7 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
-import Shares
+import Coordination
+import Core
+import Log
+import Wire
 
 /// Why dead letters cannot be written now, and the remedy. The text does not name the topic, which its reader may not see.
 struct DeadLetterError: Error {

@@ -1,18 +1,15 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import ColdReads
 import Configuration
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
+import Coordination
+import Core
+import Messages
+import Metadata
+import Networking
 import Replicas
 import Replication
-import RequestChannels
 import Serving
-import Shares
 import Synchronization
-import Telemetry
+import System
+import Wire
 
 /// The clients on whose behalf the dead letters of a share partition are written.
 struct ShareWorkers: Sendable {

@@ -1,11 +1,9 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import Coordinators
-import KafkaPrimitives
-import KafkaProtocol
+import Coordination
+import Core
+import Messages
+import Metadata
 import Serving
-import Shares
+import Wire
 
 /// Lists, sends back or discards the kept jobs of one share partition, with the rights of the caller.
 ///

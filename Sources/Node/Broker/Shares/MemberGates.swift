@@ -1,15 +1,14 @@
-import ApusCore
-import ClusterMetadata
 import Configuration
-import EventLoop
-import KafkaPrimitives
+import Coordination
+import Core
+import Metadata
 import Networking
 import Replicas
 import Replication
 import Serving
-import Shares
 import Synchronization
-import Telemetry
+import System
+import Wire
 
 /// The `MemberGate`s of a broker that are not open. Thread-safe. Its lock is acquired after that of a queue.
 final class MemberGates: Sendable {

@@ -1,7 +1,7 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import Shares
+import Coordination
+import Core
+import Messages
+import Wire
 
 /// A ShareFetch or a ShareAcknowledge, in one form.
 struct ShareCall {

@@ -1,14 +1,11 @@
-import ApusCore
-import Authorization
-import ColdReads
-import EventLoop
+import Coordination
+import Core
+import Metadata
 import Networking
-import PageCaching
 import Replicas
 import Replication
 import Serving
-import Shares
-import Throughput
+import System
 
 /// The partitions of a ShareFetch or a ShareAcknowledge, and the steps on them that do not wait.
 struct ShareFetch {

@@ -1,13 +1,12 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
+import Coordination
+import Core
+import Messages
+import Metadata
 import Networking
+import Replication
 import Serving
-import Shares
-import Throughput
+import System
+import Wire
 
 /// ShareFetch and ShareAcknowledge, keys 78 and 79, versions 1-2: share consumers acquire and acknowledge records (KIP-932).
 ///

@@ -1,18 +1,16 @@
-package import ApusCore
-import ClusterMetadata
 import Configuration
-package import Coordinators
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
-import LogStorage
+package import Coordination
+package import Core
+import Log
+import Messages
+import Metadata
 import Networking
 import Replicas
 import Replication
 package import Serving
-package import Shares
 import Synchronization
-package import Telemetry
+package import System
+import Wire
 
 /// The share sessions of a broker, and the share partitions that they read. Thread-safe.
 package final class ShareLeader: NodeComponent {

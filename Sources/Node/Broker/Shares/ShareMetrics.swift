@@ -1,9 +1,9 @@
-import ApusCore
-import ClusterMetadata
+import Coordination
+import Core
+import Metadata
 import Serving
-import Shares
 import Synchronization
-import Telemetry
+import System
 
 /// Counts what happens to the records of the share partitions that this broker leads.
 final class ShareMetrics: Sendable {

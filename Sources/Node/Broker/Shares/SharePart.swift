@@ -1,11 +1,11 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
+import Coordination
+import Core
+import Messages
+import Metadata
 import Networking
 import Replicas
 import Serving
-import Shares
+import Wire
 
 /// A partition of a ShareFetch or a ShareAcknowledge, with its results so far.
 struct SharePart {

@@ -1,17 +1,14 @@
-import ApusCore
-import Authorization
-import ColdReads
 import Configuration
-import Coordinators
-import EventLoop
-import LogStorage
+import Coordination
+import Core
+import Log
+import Metadata
 import Networking
 import Replicas
 import Replication
 import Serving
-import Shares
 import Synchronization
-import Telemetry
+import System
 
 /// A share partition that this broker leads: its `SharePartition` behind a lock, and the driver of its effects. Thread-safe.
 final class ShareQueue: Sendable {

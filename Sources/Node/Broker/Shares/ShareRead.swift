@@ -1,10 +1,9 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
+import Coordination
+import Core
+import Log
 import Networking
 import Replicas
-import Shares
+import Wire
 
 /// The batches that a share fetch has read for an offer.
 ///

@@ -1,8 +1,8 @@
-import ApusCore
-import ClusterMetadata
 import Configuration
+import Coordination
+import Core
+import Metadata
 import Replication
-import Shares
 
 /// The settings with which this broker delivers the records of a share group.
 struct ShareSettings: Sendable {

@@ -1,11 +1,10 @@
-import ApusCore
-import ColdReads
-import EventLoop
+import Coordination
+import Core
 import Networking
 import Replicas
 import Replication
 import Serving
-import Shares
+import System
 
 /// A ShareFetch or a ShareAcknowledge that is being processed, on the loop of its request.
 ///

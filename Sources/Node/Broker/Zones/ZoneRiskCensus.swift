@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// The leader partitions of a broker that would fall below `min.insync.replicas` if one zone failed.
 package struct ZoneRiskCensus: Equatable, Sendable {

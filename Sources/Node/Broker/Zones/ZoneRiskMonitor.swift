@@ -1,8 +1,7 @@
-package import ClusterMetadata
 package import Configuration
-package import EventLoop
+package import Metadata
 package import Serving
-package import Telemetry
+package import System
 
 /// Logs when partitions begin or cease to depend on one zone.
 package final class ZoneRiskMonitor: NodeComponent, @unchecked Sendable {

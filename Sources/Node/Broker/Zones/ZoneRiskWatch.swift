@@ -1,6 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-package import Telemetry
+package import Core
+package import Metadata
+package import System
 
 /// Detects when the failure of one zone would endanger partitions of this broker, and when this is no longer the case.
 package struct ZoneRiskWatch: Sendable {

@@ -1,5 +1,5 @@
-package import EventLoop
 import Synchronization
+package import System
 
 /// Threads for calls that wait for other machines, such as name servers and KDCs. They are created for the first call.
 ///

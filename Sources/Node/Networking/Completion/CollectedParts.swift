@@ -1,6 +1,6 @@
-package import ApusCore
-package import EventLoop
+package import Core
 import Synchronization
+package import System
 
 /// Collects the results of several calls, which arrive in any order and on any thread. Tasks use `concurrentMap`.
 package final class CollectedParts<Part: Sendable>: Sendable {

@@ -1,14 +1,14 @@
-import ApusCore
 import CSystem
-import EventLoop
+import Core
 import Glibc
 import Synchronization
+import System
 
 /// An accepted socket that is passed to the loop that will serve it.
 struct AcceptedSocket: Sendable {
     /// Unique in its network.
     var id: UInt64
-    var wire: Wire
+    var wire: StreamEnd
     var peer: SocketAddress
     var local: SocketAddress
     var tls: TLSSession?

@@ -1,6 +1,6 @@
-package import ApusCore
-package import EventLoop
-package import KafkaPrimitives
+package import Core
+package import System
+package import Wire
 
 /// A client connection of a listener. It delivers a request when the one before it was answered, unless the handler of
 /// that one has called `allowOverlap`. Responses are sent in the order of the requests.

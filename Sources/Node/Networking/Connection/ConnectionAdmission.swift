@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Decides which connections a listener accepts, and when. Thread-safe.
 package protocol ConnectionAdmission: Sendable {

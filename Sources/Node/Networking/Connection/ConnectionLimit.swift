@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 import Synchronization
 
 /// Limits the number of connections, in addition to other limits. Further clients wait in the backlog.

@@ -15,7 +15,7 @@ struct ExitNotice {
     private static let numberEnd = 1 << 16
 
     /// Has no effect after the first call, or on a simulated stream.
-    mutating func begin(for wire: Wire) {
+    mutating func begin(for wire: StreamEnd) {
         guard !self.hasBegun, case .descriptor(let descriptor) = wire else { return }
         self.hasBegun = true
         let end = min(sysconf(Int32(_SC_OPEN_MAX)), Self.numberEnd)
@@ -38,7 +38,7 @@ package struct CloseProbe: Sendable {
     private static let peerClosed: Int16 = 0x2000
 
     /// Nil for a simulated stream.
-    init?(_ wire: Wire) {
+    init?(_ wire: StreamEnd) {
         guard case .descriptor(let descriptor) = wire else { return nil }
         self.descriptor = descriptor
     }

@@ -1,5 +1,5 @@
-package import ApusCore
-package import KafkaPrimitives
+package import Core
+import Wire
 
 /// Receives the requests of a listener's connections. All functions are called on the connection's loop.
 package protocol FrameHandler: AnyObject, Sendable {

@@ -1,5 +1,5 @@
-import ApusCore
-import EventLoop
+import Core
+import System
 
 /// Receiving within the limit of `RequestMemory`.
 extension FramedSocket {

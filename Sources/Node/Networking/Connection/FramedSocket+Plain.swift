@@ -1,7 +1,7 @@
 import CSystem
-import EventLoop
 import Glibc
-import KafkaPrimitives
+import System
+import Wire
 
 /// Sending without TLS. The pieces in memory are combined into one call.
 extension FramedSocket {

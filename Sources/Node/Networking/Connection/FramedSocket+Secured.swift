@@ -1,4 +1,4 @@
-import KafkaPrimitives
+import Wire
 
 /// Receiving and sending with TLS.
 extension FramedSocket {

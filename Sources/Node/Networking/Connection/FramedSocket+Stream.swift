@@ -1,5 +1,5 @@
 import Glibc
-import KafkaPrimitives
+import Wire
 
 /// Takes the bytes of a connection whose protocol has no Kafka frames. Called on the connection's loop.
 protocol StreamReader: AnyObject {

@@ -1,7 +1,7 @@
-import ApusCore
-import EventLoop
+import Core
 import Glibc
-import KafkaPrimitives
+import System
+import Wire
 
 /// Receives the events of a `FramedSocket` on its loop.
 protocol FramedSocketOwner: AnyObject, Sendable {
@@ -55,7 +55,7 @@ final class FramedSocket: @unchecked Sendable {
     }
 
     let lane: Lane
-    let wire: Wire
+    let wire: StreamEnd
     var limits: Limits
     var tls: TLSSession?
     var laneIndex = 0
@@ -105,7 +105,7 @@ final class FramedSocket: @unchecked Sendable {
     /// The same with TLS, which takes several times as long.
     static let securedBytesMax = 1024 * 1024
 
-    init(wire: Wire, lane: Lane, limits: Limits, tls: TLSSession?) {
+    init(wire: StreamEnd, lane: Lane, limits: Limits, tls: TLSSession?) {
         self.wire = wire
         self.lane = lane
         self.limits = limits

@@ -1,5 +1,5 @@
-import ApusCore
-import EventLoop
+import Core
+import System
 
 /// Resources shared by the connections of a loop. Only on the loop.
 final class Lane: @unchecked Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The configuration of a listener. The defaults are those of Kafka if it has the setting.
 package struct ListenerConfiguration: Sendable {

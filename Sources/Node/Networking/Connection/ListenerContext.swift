@@ -1,8 +1,8 @@
-import ApusCore
 import CSystem
-import EventLoop
+import Core
 import Glibc
 import Synchronization
+import System
 
 /// Resources shared by the connections of a listener.
 struct ListenerContext: Sendable {

@@ -1,4 +1,4 @@
-package import EventLoop
+package import System
 
 /// Receives events that the frame handler does not receive, for the log and metrics. Called on loops.
 package protocol ListenerObserver: AnyObject, Sendable {

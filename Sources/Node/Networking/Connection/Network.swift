@@ -1,5 +1,5 @@
-package import EventLoop
 import Synchronization
+package import System
 
 /// The event loops of connections and their shared resources. Required to create listeners and outgoing connections.
 package final class Network: Sendable {

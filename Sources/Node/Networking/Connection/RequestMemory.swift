@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 import Synchronization
 
 /// Limits the memory of the large requests that connections are receiving: `queued.max.request.bytes`. Thread-safe.

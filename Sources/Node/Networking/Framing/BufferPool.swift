@@ -1,6 +1,6 @@
-import ApusCore
-import EventLoop
-import KafkaPrimitives
+import Core
+import System
+import Wire
 
 /// The receive buffers that a loop lends to its connections while data is pending.
 ///

@@ -1,4 +1,4 @@
-package import EventLoop
+package import System
 
 /// The reason why a connection was closed or could not be opened.
 package enum CloseReason: Error, Hashable, Sendable, CustomStringConvertible {

@@ -1,5 +1,5 @@
 import Glibc
-import KafkaPrimitives
+import Wire
 
 /// Received bytes that were not delivered yet, in a buffer that is borrowed while there are any.
 ///

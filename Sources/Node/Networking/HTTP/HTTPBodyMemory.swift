@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 import Synchronization
 
 /// Limits the memory of the bodies that one or more servers hold, with a share for each account. Thread-safe.

@@ -1,5 +1,5 @@
-import ApusCore
-import EventLoop
+import Core
+import System
 
 /// Carries out what the `HTTPConnectionMachine` of a connection decides. Only on the loop.
 final class HTTPConnection: StreamReader {

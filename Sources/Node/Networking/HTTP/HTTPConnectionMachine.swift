@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Decides what an HTTP/1.1 connection reads and sends. It serves one request at a time, and reads a body only as fast as
 /// the handler asks for it.

@@ -1,7 +1,7 @@
-import ApusCore
-package import EventLoop
-package import KafkaPrimitives
+package import Core
 import Synchronization
+package import System
+import Wire
 
 /// An HTTP request and its response. Thread-safe: calls take effect on the loop, in their order.
 ///

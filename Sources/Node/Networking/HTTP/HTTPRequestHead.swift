@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// The request line and the headers of an HTTP request.
 ///

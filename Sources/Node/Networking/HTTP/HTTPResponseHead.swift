@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// The status and the headers of an HTTP response.
 package struct HTTPResponseHead: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The limits and habits of an HTTP server.
 package struct HTTPRules: Sendable {

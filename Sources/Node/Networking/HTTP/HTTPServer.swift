@@ -1,5 +1,5 @@
-package import ApusCore
-package import KafkaPrimitives
+package import Core
+import Wire
 
 /// Makes a `Listener` speak HTTP/1.1. The listener keeps its TLS, address rules, connection limits and idle timeout.
 package final class HTTPServer: Sendable {

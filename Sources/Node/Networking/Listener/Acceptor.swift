@@ -1,6 +1,6 @@
-import ApusCore
-import EventLoop
+import Core
 import Glibc
+import System
 
 /// Accepts the connections of a listening socket on one loop.
 final class Acceptor: ReadinessHandler, @unchecked Sendable {
@@ -12,9 +12,9 @@ final class Acceptor: ReadinessHandler, @unchecked Sendable {
     private var registration: Registration?
     private var hasEnded = false
     /// A connection above the creation rate of the listener. It is served after a pause, before those in the backlog.
-    private var early: (wire: Wire, peer: SocketAddress)?
+    private var early: (wire: StreamEnd, peer: SocketAddress)?
     /// Connections above the creation rate of their address. They are not read, and closed after a delay.
-    private var unread: [UInt64: Wire] = [:]
+    private var unread: [UInt64: StreamEnd] = [:]
 
     /// The maximum number of connections accepted in one event, so that other connections are not delayed.
     private static let acceptedMax = 64
@@ -114,7 +114,7 @@ final class Acceptor: ReadinessHandler, @unchecked Sendable {
     /// Accepts a connection now, or after a pause if the rate of new connections is too high.
     ///
     /// - Returns: false if no more connections can be accepted now.
-    private func take(_ wire: Wire, peer: SocketAddress) -> Bool {
+    private func take(_ wire: StreamEnd, peer: SocketAddress) -> Bool {
         let configuration = self.context.configuration
         let wait = configuration.budget?.arrived(on: configuration.name, now: self.loop.now) ?? .zero
         guard wait > .zero else { return self.accept(wire, peer: peer) }
@@ -124,7 +124,7 @@ final class Acceptor: ReadinessHandler, @unchecked Sendable {
     }
 
     /// Returns false if no more connections can be accepted now.
-    private func accept(_ wire: Wire, peer: SocketAddress) -> Bool {
+    private func accept(_ wire: StreamEnd, peer: SocketAddress) -> Bool {
         let configuration = self.context.configuration
         let accepted = self.network.accepted
         guard let place = accepted.add(of: configuration.peers) else {
@@ -176,7 +176,7 @@ final class Acceptor: ReadinessHandler, @unchecked Sendable {
         return true
     }
 
-    private func leaveUnread(_ wire: Wire, for wait: Interval) {
+    private func leaveUnread(_ wire: StreamEnd, for wait: Interval) {
         guard self.unread.count < Self.unreadMax else { return wire.close() }
         let id = self.network.nextConnectionID()
         self.unread[id] = wire

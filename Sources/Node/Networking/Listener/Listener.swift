@@ -1,8 +1,8 @@
-import ApusCore
 import CSystem
-import EventLoop
+import Core
 import Glibc
 import Synchronization
+import System
 
 /// A listener that could not be created.
 package struct ListenError: Error, Hashable, Sendable, CustomStringConvertible {

@@ -1,6 +1,6 @@
 import CSystem
-import EventLoop
 import Glibc
+import System
 
 /// A listening socket of the system or of a simulation.
 enum ListeningSocket: Sendable {
@@ -8,7 +8,7 @@ enum ListeningSocket: Sendable {
     case virtual(any VirtualListener)
 
     enum Accepted {
-        case accepted(Wire, peer: SocketAddress)
+        case accepted(StreamEnd, peer: SocketAddress)
         /// `EAGAIN` if there are no waiting connections.
         case failed(SystemError)
     }

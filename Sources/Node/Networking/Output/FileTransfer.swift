@@ -1,8 +1,8 @@
 import CSystem
-import EventLoop
 import Glibc
-import KafkaPrimitives
 import Synchronization
+import System
+import Wire
 
 /// The output of a connection from a file region on, in the hands of a thread that may block. The thread works on a copy of
 /// the queue, up to the first region of another disk. Meanwhile the loop goes on receiving, but sends nothing.

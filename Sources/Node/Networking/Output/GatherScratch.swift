@@ -1,6 +1,6 @@
 import CSystem
 import Glibc
-import KafkaPrimitives
+import Wire
 
 /// Reusable memory of a thread that combines the output of a connection into one system call. Its content is not kept
 /// after the call; unsent bytes are collected again. It reads no files.

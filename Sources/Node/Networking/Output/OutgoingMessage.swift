@@ -1,4 +1,4 @@
-package import KafkaPrimitives
+package import Wire
 
 /// A message to be sent: its length field, the bytes of a writer, and the file regions between them.
 package struct OutgoingMessage: Sendable {

@@ -1,4 +1,4 @@
-import KafkaPrimitives
+import Wire
 
 /// The messages that a connection has to send, and the current position. It determines the next bytes but does not send
 /// them.

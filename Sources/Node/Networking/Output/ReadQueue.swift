@@ -1,6 +1,6 @@
-package import EventLoop
-package import KafkaPrimitives
 import Synchronization
+package import System
+package import Wire
 
 /// The reads of one kind of client from one disk. They take only some of the disk's threads, and leave the other threads to
 /// other kinds of clients. Thread-safe.

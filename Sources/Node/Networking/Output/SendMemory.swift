@@ -1,6 +1,6 @@
-package import ApusCore
-package import KafkaPrimitives
+package import Core
 import Synchronization
+import Wire
 
 /// Limits the memory that records take until their last byte is sent. Each account has a share. Thread-safe.
 package final class SendMemory: Sendable {

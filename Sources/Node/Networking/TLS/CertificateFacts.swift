@@ -1,5 +1,5 @@
-package import ApusCore
 import COpenSSL
+package import Core
 
 /// The properties of a certificate.
 package struct CertificateFacts: Hashable, Sendable {

@@ -1,6 +1,6 @@
 import COpenSSL
-import EventLoop
 import Glibc
+import System
 
 /// An immutable TLS context, shared by the sessions created from it.
 final class TLSContext: @unchecked Sendable {

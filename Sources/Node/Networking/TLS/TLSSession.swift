@@ -1,6 +1,6 @@
 import COpenSSL
-import EventLoop
-import KafkaPrimitives
+import System
+import Wire
 
 /// The TLS session of a connection with a buffer for encrypted output. Only on the connection's loop.
 ///

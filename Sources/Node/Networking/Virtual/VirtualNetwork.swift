@@ -1,5 +1,5 @@
 package import CSystem
-package import EventLoop
+package import System
 
 /// The simulated network of a host: listeners and byte streams without file descriptors. There is one object for each
 /// host, which identifies the caller.

@@ -1,10 +1,8 @@
-package import ApusCore
 import Configuration
-import EventLoop
-import KafkaProtocol
+package import Core
+import Messages
 import Networking
-import RequestChannels
-package import Telemetry
+package import System
 
 /// Reports the log directories of this broker's replicas to the controller: AssignReplicasToDirs (73) 0.
 ///

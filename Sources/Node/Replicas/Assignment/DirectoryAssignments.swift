@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The replicas of this broker whose log directory must still be reported to the controller.
 ///

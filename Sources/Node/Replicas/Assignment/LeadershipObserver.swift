@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// Receives leadership changes for the partitions of a topic on this broker. Called on the storage loop, in order,
 /// after the replicas were updated.

@@ -1,11 +1,10 @@
-import ApusCore
-package import ClusterMetadata
 import Configuration
-package import EventLoop
-import LogStorage
+import Core
+import Log
+package import Metadata
 import Replication
 import Synchronization
-import Telemetry
+package import System
 
 /// Updates the replicas of this broker to the committed metadata: opens and deletes logs, and changes leaders and
 /// followers.

@@ -1,10 +1,9 @@
-package import ApusCore
-import ClusterMetadata
 import Configuration
-import EventLoop
-import LogStorage
+package import Core
+import Log
+import Metadata
 import Synchronization
-import Telemetry
+import System
 
 /// Moves replicas between the log directories of this broker: the driver of `ReplicaMoves`.
 ///

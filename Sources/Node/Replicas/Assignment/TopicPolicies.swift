@@ -1,12 +1,10 @@
-import ApusCore
-package import ClusterMetadata
 package import Configuration
-import KafkaRecords
-import LogStorage
-import Quotas
+import Core
+import Log
+package import Metadata
 import Replication
-import StoredObjects
 import Synchronization
+import Wire
 
 /// Resolves topic configurations on this broker: the values in the metadata, or else those of the broker.
 final class TopicPolicies: Sendable {
@@ -122,8 +120,8 @@ final class TopicPolicies: Sendable {
         return layers
     }
 
-    private static func log(_ values: TopicConfiguration) -> LogStorage.LogConfiguration {
-        var log = LogStorage.LogConfiguration()
+    private static func log(_ values: TopicConfiguration) -> Log.LogConfiguration {
+        var log = Log.LogConfiguration()
         log.segmentBytes = values.segmentBytes
         log.segmentMilliseconds = values.segmentMs
         log.segmentJitterMilliseconds = values.segmentJitterMs
@@ -156,7 +154,7 @@ final class TopicPolicies: Sendable {
     /// How long the disk caches the records of a cloud topic by default.
     private static let cloudCacheMilliseconds: Int64 = 3_600_000
 
-    private static func setStorage(of log: inout LogStorage.LogConfiguration, _ values: TopicConfiguration) {
+    private static func setStorage(of log: inout Log.LogConfiguration, _ values: TopicConfiguration) {
         var (bytes, milliseconds) = (values.retentionBytes, values.retentionMs)
         switch values.storage {
         case .local:
@@ -205,7 +203,7 @@ final class TopicPolicies: Sendable {
         }
     }
 
-    private static func compression(_ values: TopicConfiguration) -> KafkaRecords.TopicCompression {
+    private static func compression(_ values: TopicConfiguration) -> Wire.TopicCompression {
         switch values.compressionType {
         case .producer: .producer
         case .uncompressed: .fixed(CompressionSetting(.none))

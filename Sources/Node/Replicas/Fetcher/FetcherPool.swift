@@ -1,8 +1,7 @@
-package import ApusCore
-package import ClusterMetadata
 import Configuration
+package import Core
+package import Metadata
 package import Networking
-package import SASL
 import Synchronization
 
 /// The replica fetchers of this broker: `num.replica.fetchers` for each leader.

@@ -1,13 +1,12 @@
-import ApusCore
-import ClusterMetadata
 import Configuration
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
+import Networking
 import Replication
-import RequestChannels
 import Synchronization
-import Telemetry
+import System
+import Wire
 
 /// Followers whose logs diverge from the leader's.
 extension ReplicaFetcher {

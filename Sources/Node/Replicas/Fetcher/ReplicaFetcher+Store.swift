@@ -1,10 +1,8 @@
-import ApusCore
-import EventLoop
-import KafkaPrimitives
-import LogStorage
+import Core
+import Log
 import Replication
-import Telemetry
-import Tiering
+import System
+import Wire
 
 /// Followers whose logs rely on the object store.
 extension ReplicaFetcher {

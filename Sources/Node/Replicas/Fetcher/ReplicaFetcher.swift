@@ -1,16 +1,13 @@
-import ApusCore
-import ClusterMetadata
 import Configuration
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
-import LogStorage
+import Core
+import Log
+import Messages
+import Metadata
 import Networking
-import Quotas
 import Replication
-import RequestChannels
 import Synchronization
-import Telemetry
+import System
+import Wire
 
 /// Fetches partitions from one leader broker, over one connection with a fetch session.
 ///

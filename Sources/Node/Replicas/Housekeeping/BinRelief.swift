@@ -1,10 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import EventLoop
-import KafkaProtocol
-import RequestChannels
+import Core
+import Messages
+import Metadata
+import Networking
 import Synchronization
-import Telemetry
+import System
 
 /// Empties the bin while a disk fills. Only the controller purges, so that all replicas agree on what can come back.
 final class BinRelief: Sendable {

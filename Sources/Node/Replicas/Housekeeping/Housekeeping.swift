@@ -1,11 +1,9 @@
-package import ApusCore
 import Configuration
-package import EventLoop
-import LogStorage
+package import Core
+import Log
 import Replication
 import Synchronization
-import Telemetry
-import Tiering
+package import System
 
 /// Periodic work for all logs: checkpoints, flushes by time, retention, compaction, and ISR checks. The storage loop
 /// selects the work, and a thread of each disk performs it. So a slow disk delays neither leader changes nor other disks.

@@ -1,10 +1,9 @@
-import ApusCore
 import Configuration
-import EventLoop
-import LogStorage
+import Core
+import Log
 import Replication
 import Synchronization
-import Telemetry
+import System
 
 /// Compacts logs with `cleanup.policy=compact`, the one with the highest dirty ratio first.
 ///

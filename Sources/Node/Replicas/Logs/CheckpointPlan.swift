@@ -1,5 +1,5 @@
-import ApusCore
-import LogStorage
+import Core
+import Log
 import Synchronization
 
 /// The logs that belong into the checkpoint files of one log directory.

@@ -1,5 +1,5 @@
-package import ApusCore
-package import LogStorage
+package import Core
+package import Log
 import Synchronization
 
 /// The state of log compaction for the metrics, with the same values as in Kafka.

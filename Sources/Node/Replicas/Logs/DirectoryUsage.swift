@@ -1,10 +1,9 @@
-package import ApusCore
-import ClusterMetadata
-package import FileSystem
-import LogStorage
+package import Core
+import Log
+import Metadata
 import Replication
 import Synchronization
-import Telemetry
+package import System
 
 /// The replicas in a log directory, and the space on its volume.
 package struct DirectoryUsage: Sendable {

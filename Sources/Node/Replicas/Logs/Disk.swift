@@ -1,6 +1,6 @@
-package import EventLoop
-import PageCaching
+import Replication
 import Synchronization
+package import System
 
 /// The work on one log directory. It has its own threads, so that a slow disk delays no other disk.
 package final class Disk: Sendable {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import LogStorage
+package import Core
+package import Log
 import Synchronization
 
 /// The copy of a replica in the log directory to which it is being moved: `topic-0.<id>-future`.

@@ -1,8 +1,8 @@
-import ApusCore
-import ClusterMetadata
-import LogStorage
+import Core
+import Log
+import Metadata
 import Synchronization
-import Telemetry
+import System
 
 /// The logs of the topics in the bin. Each is a stray directory whose name has the topic id in place of a random one, so
 /// Kafka and earlier releases leave it alone.

@@ -1,9 +1,9 @@
-package import ApusCore
-import ClusterMetadata
-package import LogStorage
+package import Core
+package import Log
+import Metadata
+package import Replication
 import Synchronization
-import Telemetry
-package import Tiering
+import System
 
 /// The log of a cloud partition that this broker has served and closed. It is a stray directory with a `StoreMark`, and stays
 /// until the store is known to have its acknowledged records.

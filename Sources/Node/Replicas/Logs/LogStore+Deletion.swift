@@ -1,7 +1,7 @@
-import ApusCore
-package import LogStorage
+import Core
+package import Log
 import Synchronization
-import Telemetry
+import System
 
 /// A log is deleted in two steps, because deleting the files may take long. In between, a new log with the same name can be
 /// created.

@@ -1,8 +1,7 @@
-package import ApusCore
-import FileSystem
-import LogStorage
+package import Core
+import Log
 import Synchronization
-package import Telemetry
+package import System
 
 /// Failed log directories.
 extension LogStore {

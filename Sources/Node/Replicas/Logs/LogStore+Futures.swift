@@ -1,9 +1,8 @@
-package import ApusCore
-import ClusterMetadata
-import FileSystem
-package import LogStorage
+package import Core
+package import Log
+import Metadata
 import Synchronization
-import Telemetry
+import System
 
 /// The directories of future logs. A future log is neither a replica nor a stray directory: a start resumes its move if the
 /// original exists, and otherwise makes it the replica. That of a cloud partition is a cache, like its original.

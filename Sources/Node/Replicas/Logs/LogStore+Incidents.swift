@@ -1,8 +1,8 @@
-import ApusCore
-package import ClusterMetadata
-import LogStorage
+import Core
+import Log
+package import Metadata
 import Synchronization
-import Telemetry
+import System
 
 /// The file `log-incidents` of each log directory, which Kafka ignores. It has the `LogIncidents`.
 extension LogStore {

@@ -1,8 +1,8 @@
-import ApusCore
-package import ClusterMetadata
-import LogStorage
+import Core
+import Log
+package import Metadata
 import Synchronization
-import Telemetry
+import System
 
 /// Each log directory notes the metadata under which its logs were written. They are served only under metadata that
 /// contains it.

@@ -1,7 +1,7 @@
-package import ApusCore
-import ClusterMetadata
-package import LogStorage
-import Telemetry
+package import Core
+package import Log
+import Metadata
+import System
 
 /// What the log directories contain at the start. The scan changes nothing, so a refused start leaves no traces.
 extension LogStore {

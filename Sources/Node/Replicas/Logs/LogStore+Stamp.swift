@@ -1,9 +1,8 @@
-import ApusCore
-import FileSystem
-import KafkaPrimitives
-import LogStorage
-import Telemetry
-package import Tiering
+import Core
+import Log
+package import Replication
+import System
+import Wire
 
 /// The files `store-stamp` and `store-breaches` of each log directory, which Kafka ignores. An old or missing file only
 /// proves less.

@@ -1,8 +1,8 @@
-package import ApusCore
-import ClusterMetadata
-import LogStorage
+package import Core
+import Log
+import Metadata
 import Synchronization
-import Telemetry
+import System
 
 /// Stray partition directories, which belong to no replica of this broker. Like Kafka, the broker renames them to
 /// `-stray`. It deletes them after a delay only if the metadata explains them.

@@ -1,5 +1,5 @@
-package import ApusCore
-package import LogStorage
+package import Core
+package import Log
 
 extension LogStore {
     /// The tails of replicas, with those that moves have left in stray directories. Blocks on the disk.

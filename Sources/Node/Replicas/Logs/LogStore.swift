@@ -1,10 +1,9 @@
-package import ApusCore
-import ClusterMetadata
-import FileSystem
-package import LogStorage
+package import Core
+package import Log
+import Metadata
 import Replication
 import Synchronization
-package import Telemetry
+package import System
 
 /// The log directories of this broker and their checkpoint files at the start.
 package final class LogStore: Sendable {

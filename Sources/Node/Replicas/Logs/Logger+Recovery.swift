@@ -1,6 +1,6 @@
-import ApusCore
-package import LogStorage
-package import Telemetry
+import Core
+package import Log
+package import System
 
 extension Logger {
     /// A directory may have any number of entries, and a log line has only so much room.

@@ -1,10 +1,9 @@
-package import ApusCore
 import Configuration
-package import EventLoop
-import LogStorage
-package import PageCaching
+package import Core
+import Log
+package import Replication
 import Synchronization
-package import Telemetry
+package import System
 
 /// Keeps the logs of a broker within their budgets of the page cache, so that the system uses the same memory again and again.
 /// Any thread may call it. The pages of a replica are loaded and released on the threads of its `Disk`.

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The log directories in which replicas should be created that this broker does not have yet.
 ///

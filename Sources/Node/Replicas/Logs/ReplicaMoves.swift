@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 import Replication
 
 /// Decides the order and the pace of moves between log directories, and when a copy may replace its original.

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// How much the cluster relies on an earlier log of a replica, which may be in a log directory that has failed.
 package enum ReplicaStanding: Sendable {

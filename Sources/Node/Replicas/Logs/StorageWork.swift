@@ -1,10 +1,8 @@
-import ApusCore
-package import EventLoop
-package import LogStorage
-import PageCaching
+import Core
+package import Log
 import Replication
 import Synchronization
-package import Telemetry
+package import System
 
 /// Executes work on logs that may block on the disk, on separate threads.
 package final class StorageWork: Sendable {

@@ -1,6 +1,6 @@
-package import EventLoop
 import Networking
 import Synchronization
+package import System
 
 /// Executes demanding work in its order, on one thread of a pool at a time, or on a few.
 ///

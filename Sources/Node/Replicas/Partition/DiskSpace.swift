@@ -1,10 +1,8 @@
-import ApusCore
-import EventLoop
-import FileSystem
+import Core
 import Glibc
-package import LogStorage
+package import Log
 import Synchronization
-import Telemetry
+import System
 
 /// Tells whether the volume of a log directory has room beyond its `DiskReserve`. Thread-safe.
 ///

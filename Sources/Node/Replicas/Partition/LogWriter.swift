@@ -1,7 +1,7 @@
-import ApusCore
-import EventLoop
-import LogStorage
+import Core
+import Log
 import Synchronization
+import System
 
 /// Commits the logs on one disk, and limits the memory of their records. Thread-safe.
 package final class LogWriter: Sendable {

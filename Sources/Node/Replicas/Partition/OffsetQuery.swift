@@ -1,8 +1,7 @@
-package import ApusCore
-package import LogStorage
+package import Core
+package import Log
 package import Replication
-import StoredObjects
-import Tiering
+import Wire
 
 /// The special timestamps of ListOffsets requests.
 package enum ListOffsetsTimestamp {

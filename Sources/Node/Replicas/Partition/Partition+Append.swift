@@ -1,10 +1,9 @@
-package import ApusCore
-import ClusterMetadata
-import KafkaRecords
-package import LogStorage
+import Coordination
+package import Core
+package import Log
+import Metadata
 package import Replication
-import Tiering
-import Transactions
+import Wire
 
 /// The result of appending a batch on the leader.
 package struct AppendReply: Sendable {

@@ -1,6 +1,6 @@
-import ApusCore
-package import ClusterMetadata
-package import LogStorage
+import Core
+package import Log
+package import Metadata
 import Replication
 
 /// A replica of a topic that a failback or a reversal turns into a mirror.

@@ -1,9 +1,8 @@
-package import ApusCore
-import KafkaPrimitives
-import LogStorage
-import PageCaching
+package import Core
+import Log
 import Replication
 import Synchronization
+import Wire
 
 /// The check that a read of a replica's files needs.
 struct RecordCheck: Sendable {

@@ -1,6 +1,6 @@
-package import ApusCore
-import ClusterMetadata
-import LogStorage
+package import Core
+import Log
+import Metadata
 import Replication
 
 /// The progress of deleting the records of a partition.

@@ -1,9 +1,7 @@
-package import ApusCore
-import KafkaPrimitives
-package import LogStorage
+package import Core
+package import Log
 package import Replication
-package import StoredObjects
-import Tiering
+package import Wire
 
 /// The result of a fetch from one partition.
 package struct FetchReply: Sendable {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import LogStorage
+package import Core
+package import Log
 import Replication
 
 /// Flushes before acknowledgements, which `flush.messages` requires of a topic that is not durable.

@@ -1,9 +1,8 @@
-package import ApusCore
-import FileSystem
-import KafkaPrimitives
-import LogStorage
-import PageCaching
+package import Core
+import Log
 package import Replication
+import System
+import Wire
 
 /// The state of a follower after an append or a truncation.
 package struct FollowerProgress: Sendable {

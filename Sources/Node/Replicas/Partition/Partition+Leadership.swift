@@ -1,8 +1,7 @@
-package import ApusCore
-import LogStorage
+import Coordination
+package import Core
+import Log
 package import Replication
-import Tiering
-import Transactions
 
 extension Partition {
     /// Applies the state of the partition in the metadata.

@@ -1,9 +1,8 @@
-package import ApusCore
-package import KafkaPrimitives
-package import KafkaRecords
-package import LogStorage
+package import Core
+package import Log
 import Replication
 import Synchronization
+package import Wire
 
 /// The offsets of a log in the checkpoint files.
 struct PartitionCheckpoint: Equatable, Sendable {

@@ -1,9 +1,8 @@
-package import ApusCore
-import ClusterMetadata
-package import KafkaPrimitives
-import LogStorage
+package import Core
+import Log
+import Metadata
 package import Replication
-import StoredObjects
+import Wire
 
 /// The leader of a mirror partition. Its records come from the source with their offsets; its followers copy as always.
 extension Partition {

@@ -1,9 +1,7 @@
-import ApusCore
-import LogStorage
-import PageCaching
+import Core
+import Log
 import Replication
-import StoredObjects
-import Tiering
+import Wire
 
 /// What a `CachedLog` has decided, to be done without the partition's lock.
 struct CacheTrim: Sendable {

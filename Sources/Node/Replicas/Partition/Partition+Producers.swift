@@ -1,7 +1,7 @@
-package import ApusCore
-import ClusterMetadata
-package import KafkaRecords
-import LogStorage
+package import Core
+import Log
+import Metadata
+package import Wire
 
 extension Partition {
     /// How late a retry can be: three times the default delivery timeout of librdkafka, which is longer than Java's.

@@ -1,6 +1,6 @@
-package import ApusCore
-import ClusterMetadata
-import LogStorage
+package import Core
+import Log
+import Metadata
 import Replication
 
 /// What the retention of a replica leaves to share groups.

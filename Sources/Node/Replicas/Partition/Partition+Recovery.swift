@@ -1,6 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-package import LogStorage
+package import Core
+package import Log
+package import Metadata
 import Replication
 
 extension Partition {

@@ -1,5 +1,5 @@
-package import ApusCore
-import LogStorage
+package import Core
+import Log
 import Replication
 
 /// Drives the `TableHold` of a replica.

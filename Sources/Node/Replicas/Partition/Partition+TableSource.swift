@@ -1,9 +1,8 @@
-package import ApusCore
-import ClusterMetadata
-package import LogStorage
+package import Core
+package import Log
+import Metadata
 import Replication
-import StoredObjects
-import Tiering
+import Wire
 
 extension Partition {
     /// What the writer of the topic's table compares its position with.

@@ -1,10 +1,8 @@
-package import ApusCore
 import Configuration
-package import KafkaPrimitives
-package import LogStorage
-import Replication
-package import StoredObjects
-package import Tiering
+package import Core
+package import Log
+package import Replication
+package import Wire
 
 /// The sizes of a replica in both tiers.
 package struct TierFigures: Equatable, Sendable {

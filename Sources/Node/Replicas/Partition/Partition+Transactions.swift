@@ -1,10 +1,9 @@
-package import ApusCore
-package import ClusterMetadata
-import KafkaRecords
-package import LogStorage
+package import Coordination
+package import Core
+package import Log
+package import Metadata
 import Replication
-package import StateMachine
-package import Transactions
+import Wire
 
 /// Transactions on the leader: admission of transactional batches, and the last stable offset.
 extension Partition {

@@ -1,9 +1,7 @@
-package import ApusCore
-package import KafkaPrimitives
-package import LogStorage
-import Replication
-package import StoredObjects
-package import Tiering
+package import Core
+package import Log
+package import Replication
+package import Wire
 
 /// What the leader of a tiered or cloud partition reads from its log for the store.
 extension Partition {

@@ -1,10 +1,8 @@
-package import ApusCore
-import KafkaPrimitives
-package import Lag
-import LogStorage
+package import Core
+import Log
+package import Metadata
 import Replication
-import StoredObjects
-import Tiering
+import Wire
 
 extension Partition {
     /// A scan reads this many bytes at a time.

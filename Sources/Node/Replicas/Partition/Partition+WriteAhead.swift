@@ -1,11 +1,8 @@
-package import ApusCore
-import KafkaPrimitives
-package import LogStorage
+package import Core
+package import Log
 package import Replication
-package import StoredObjects
 package import Synchronization
-import Tiering
-package import WriteAhead
+package import Wire
 
 /// Tells the writer of the broker's write-ahead log which cloud partitions have new records, and tells them when it is
 /// behind.

@@ -1,5 +1,5 @@
-package import LogStorage
-import PageCaching
+package import Log
+import Replication
 
 /// Writes a partition's new records from the page cache to the disk.
 ///

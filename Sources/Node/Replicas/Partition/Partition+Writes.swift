@@ -1,7 +1,7 @@
-package import ApusCore
-import FileSystem
-package import LogStorage
+package import Core
+package import Log
 import Replication
+import System
 
 /// Under the partition's lock, the log only queues the changes of its files. The `LogWriter` of its disk stores them in a
 /// `LogCommit`. Followers may read records before that, but no replica acknowledges a record that it has not stored.

@@ -1,13 +1,10 @@
-package import ApusCore
-import ClusterMetadata
-import FileSystem
-package import LogStorage
-import PageCaching
-import Quotas
+import Coordination
+package import Core
+package import Log
+import Metadata
 package import Replication
 import Synchronization
-import Tiering
-import Transactions
+import System
 
 /// Executes the effects of partitions outside of them: completes delayed requests, proposes ISR changes, and reports
 /// failed logs.

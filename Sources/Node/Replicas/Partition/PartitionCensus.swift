@@ -1,5 +1,5 @@
-package import ApusCore
-import LogStorage
+package import Core
+import Log
 import Replication
 
 /// The numbers of replicas on this broker by state.

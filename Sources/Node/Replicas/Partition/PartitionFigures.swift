@@ -1,7 +1,7 @@
-package import ApusCore
-package import KafkaPrimitives
-package import LogStorage
+package import Core
+package import Log
 package import Replication
+import Wire
 
 /// The current state of a replica, for tests that check invariants. Creating it copies neither records nor arrays.
 package struct PartitionFigures: Equatable, Sendable {

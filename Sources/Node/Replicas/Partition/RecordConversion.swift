@@ -1,7 +1,6 @@
-package import ApusCore
-package import KafkaPrimitives
-package import KafkaRecords
+package import Core
 package import Replication
+package import Wire
 
 /// The error code for records that cannot be read.
 package struct RecordsUnavailable: Error, Equatable {

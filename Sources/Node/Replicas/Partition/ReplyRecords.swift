@@ -1,7 +1,6 @@
-import ApusCore
-package import KafkaPrimitives
-import KafkaRecords
-package import LogStorage
+package import Core
+package import Log
+import Wire
 
 /// The records for one partition of a fetch response.
 package enum ReplyRecords: Sendable {

@@ -1,13 +1,12 @@
-package import ApusCore
-package import ClusterMetadata
-package import KafkaRecords
-package import LogStorage
-package import Quotas
+package import Core
+package import Log
+package import Metadata
 package import Replication
+package import Wire
 
 /// The configuration of a topic as its partitions on this broker use it. They share one object.
 package final class TopicPolicy: Sendable {
-    package let log: LogStorage.LogConfiguration
+    package let log: Log.LogConfiguration
     package let replica: ReplicaPolicy
     /// The validation rules for produced batches.
     package let validation: BatchValidator
@@ -31,7 +30,7 @@ package final class TopicPolicy: Sendable {
     package let throttledAsFollower: ThrottledPartitions
 
     package init(
-        log: LogStorage.LogConfiguration, replica: ReplicaPolicy, validation: BatchValidator,
+        log: Log.LogConfiguration, replica: ReplicaPolicy, validation: BatchValidator,
         verifiesTransactions: Bool = true, throttledAsLeader: ThrottledPartitions = ThrottledPartitions(),
         throttledAsFollower: ThrottledPartitions = ThrottledPartitions(),
         producerLimits: ProducerLimits = ProducerLimits(), writers: TopicWriters = .clients, isTurning: Bool = false,

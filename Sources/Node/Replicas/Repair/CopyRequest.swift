@@ -1,11 +1,10 @@
-package import ApusCore
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
-import LogStorage
+package import Core
+import Log
+import Messages
 import Networking
 import Replication
-import RequestChannels
+import System
+import Wire
 
 extension NodeID {
     /// Kafka's replica id for a reader that is not a follower and may read any replica.

@@ -1,12 +1,11 @@
-import ApusCore
-package import ClusterMetadata
 import Configuration
-package import EventLoop
-import KafkaPrimitives
-import LogStorage
+import Core
+import Log
+package import Metadata
 import Replication
 import Synchronization
-import Telemetry
+package import System
+import Wire
 
 /// Finds and repairs the damaged batches of one log directory: the driver of a `ScrubPass` and a `RepairQueue`.
 ///

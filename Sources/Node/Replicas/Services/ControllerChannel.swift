@@ -1,10 +1,8 @@
-package import ApusCore
-package import EventLoop
-import KafkaProtocol
+package import Core
+import Messages
 package import Networking
-package import RequestChannels
 import Synchronization
-package import Telemetry
+package import System
 
 /// The connection of this broker to the active controller.
 ///

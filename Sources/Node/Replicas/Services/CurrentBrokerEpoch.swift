@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 import Synchronization
 
 /// The epoch of this broker's registration. Thread-safe.

@@ -1,7 +1,7 @@
-import ApusCore
+import Core
 import Replication
 import Synchronization
-package import Telemetry
+package import System
 
 /// What `DamageReports` needs of a `LogScrubber`.
 protocol DiskScrubbing: Sendable {

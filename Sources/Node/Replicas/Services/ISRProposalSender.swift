@@ -1,9 +1,8 @@
-import ApusCore
-import EventLoop
-import KafkaProtocol
+import Core
+import Messages
 import Networking
 import Replication
-import RequestChannels
+import System
 
 /// Sends the ISR proposals of leaders to the controller, several in one AlterPartition request, with one request in
 /// flight.

@@ -1,7 +1,6 @@
-import ApusCore
-import ClusterMetadata
 import Configuration
-import Quotas
+import Core
+import Metadata
 import Synchronization
 
 /// Limits the rate at which this broker copies the replicas that reassignments add to it, to

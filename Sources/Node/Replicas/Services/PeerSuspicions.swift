@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 package import Networking
 import Synchronization
 

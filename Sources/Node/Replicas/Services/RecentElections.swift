@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 import Synchronization
 
 /// Whether this broker has just become a leader, so that its followers may still have to add a partition to their fetches.

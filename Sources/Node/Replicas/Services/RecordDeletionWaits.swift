@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 import Synchronization
 
 /// The DeleteRecords requests that wait until the live replicas of a partition have advanced their log start offsets

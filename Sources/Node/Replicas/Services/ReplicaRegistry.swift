@@ -1,5 +1,5 @@
-package import ApusCore
-import ClusterMetadata
+package import Core
+import Metadata
 package import Replication
 import Synchronization
 

@@ -1,7 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-package import KafkaPrimitives
-package import StoredObjects
+package import Core
+package import Metadata
+package import Wire
 
 /// What replicas need from the object store. `RemoteTier` implements it. Any thread may call it.
 package protocol ReplicaTier: AnyObject, Sendable {

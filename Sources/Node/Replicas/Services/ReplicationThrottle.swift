@@ -1,6 +1,6 @@
-package import ApusCore
 import Configuration
-import Quotas
+package import Core
+import Metadata
 import Synchronization
 
 /// Limits the bandwidth for replicas that catch up (KIP-73). A broker has one instance for the bytes that it sends as

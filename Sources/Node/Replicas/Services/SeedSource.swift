@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 import Synchronization
 
 /// Creates a sequence of seeds from an initial seed. Thread-safe.

@@ -1,8 +1,7 @@
-import ApusCore
-import Authorization
-import EventLoop
-import KafkaProtocol
-import Telemetry
+import Core
+import Messages
+import Metadata
+import System
 
 /// Logs changes of the cluster and authorization decisions for audits: changes and denied operations at INFO, allowed
 /// operations at DEBUG, and resources omitted from a response at TRACE.

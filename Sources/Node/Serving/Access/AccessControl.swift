@@ -1,11 +1,9 @@
-package import ApusCore
-package import Authorization
-import ClusterMetadata
 package import Configuration
-package import EventLoop
-import KafkaProtocol
+package import Core
+import Messages
+package import Metadata
 import Synchronization
-package import Telemetry
+package import System
 
 /// Authorizes operations with the ACLs of the node's current metadata. Thread-safe.
 package final class AccessControl: Sendable {

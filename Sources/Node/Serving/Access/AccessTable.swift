@@ -1,6 +1,6 @@
-import ApusCore
-import Authorization
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 
 /// The operation that an API requires on the resources in its requests.
 struct AccessNeed: Sendable {

@@ -1,10 +1,8 @@
-import Authorization
-package import ClusterMetadata
 package import Configuration
-import EventLoop
+package import Metadata
 package import Networking
 import Synchronization
-package import Telemetry
+package import System
 
 /// The current `AddressRules` of a node. Changes of the dynamic configuration apply immediately, also to open
 /// connections.

@@ -1,5 +1,5 @@
-import Authorization
 import Configuration
+import Metadata
 
 extension AddressRules {
     /// - Throws: `StartError` if an entry is not a network.

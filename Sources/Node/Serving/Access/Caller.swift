@@ -1,5 +1,5 @@
-package import ApusCore
-package import Authorization
+package import Core
+package import Metadata
 package import Networking
 import Synchronization
 

@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 
 /// Resources of an administrative change that have the same outcome, and share a line of the audit log.
 struct ChangeOutcome {

@@ -1,8 +1,6 @@
-import AccessRequests
-import ApusCore
-import Authorization
-import ClusterMetadata
-package import KafkaProtocol
+import Core
+package import Messages
+import Metadata
 
 /// A request for an administrative change of the cluster, which is logged with its result.
 package protocol ClusterChange {

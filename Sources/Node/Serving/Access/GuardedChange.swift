@@ -1,8 +1,6 @@
-import AccessRequests
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 
 /// A request for a change that is authorized for each of its resources, and not as a whole.
 protocol GuardedChange {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// The client id with which a broker writes to `__apus_history` and `__apus_probe`. A mirror rereads its last batch
 /// with this id too, so that no account pays for the read.

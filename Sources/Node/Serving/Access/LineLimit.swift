@@ -1,6 +1,6 @@
-package import ApusCore
+package import Core
 import Synchronization
-import Telemetry
+import System
 
 /// Limits the number of log lines for events that clients can cause at any rate. The next line contains the
 /// number of omitted ones.

@@ -1,10 +1,8 @@
-package import ApusCore
-package import ClusterMetadata
-import EventLoop
-package import KafkaProtocol
+package import Core
+package import Messages
+package import Metadata
 package import Networking
-package import RequestChannels
-import SASL
+import System
 
 /// Connections to brokers, which are opened on demand. Runs on one data loop; its functions may be called on any thread.
 package final class BrokerLinks: RequestChannelObserver, @unchecked Sendable {

@@ -1,12 +1,10 @@
-package import ApusCore
-import Authorization
-package import ClusterMetadata
-import EventLoop
-package import KafkaPrimitives
-package import KafkaProtocol
+package import Core
+package import Messages
+package import Metadata
 import Networking
-import RequestChannels
 import Synchronization
+import System
+import Wire
 
 /// The subject of a call between nodes. Each component declares its own. A number never changes its meaning.
 ///

@@ -1,4 +1,4 @@
-package import ClusterMetadata
+package import Metadata
 
 extension ClientThrottle: NodeComponent {
     package func replicasUpdated(_ publication: MetadataPublication) {

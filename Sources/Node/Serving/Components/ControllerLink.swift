@@ -1,6 +1,6 @@
-package import ApusCore
-import EventLoop
+package import Core
 package import Replicas
+import System
 
 /// Keeps a connection to the active controller, wherever the leadership of the quorum moves.
 package final class ControllerLink: NodeComponent {

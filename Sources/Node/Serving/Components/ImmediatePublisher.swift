@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// Publishes committed metadata on a node without the broker role, which has no replicas to update first.
 package final class ImmediatePublisher: NodeComponent {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// Where a node serves an API.
 package enum APIPlace: Sendable {

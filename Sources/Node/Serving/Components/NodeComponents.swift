@@ -1,5 +1,5 @@
-package import EventLoop
 import Synchronization
+package import System
 
 /// The components of a node. Those that produce events pass them to all, without knowing who they are.
 package final class NodeComponents: Sendable {

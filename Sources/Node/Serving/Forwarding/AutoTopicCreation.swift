@@ -1,11 +1,11 @@
-import ApusCore
-package import ClusterMetadata
 package import Configuration
-import KafkaPrimitives
-package import KafkaProtocol
+import Core
+package import Messages
+package import Metadata
 import Networking
 import Replicas
 import Synchronization
+import Wire
 
 /// Creates missing topics that clients request. Each topic is requested from the controller only once at a time.
 ///

@@ -1,11 +1,10 @@
-import ApusCore
-import Authorization
 import Configuration
-import KafkaPrimitives
-package import KafkaProtocol
+import Core
+package import Messages
+import Metadata
 import Networking
 import Replicas
-import RequestChannels
+import Wire
 
 /// Forwards requests that only the controller can process. The broker wraps them into an Envelope (key 58) with the
 /// client's principal and address, and returns the controller's response unchanged (KIP-590).

@@ -1,11 +1,10 @@
-import ApusCore
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
+import Core
+import Messages
 import Networking
 package import Replicas
-import RequestChannels
 import Synchronization
+import System
+import Wire
 
 /// Sends what clients ask of the controller, in the order in which they asked. Thread-safe.
 ///

@@ -1,8 +1,7 @@
-package import ApusCore
-import KafkaProtocol
+package import Core
+import Messages
 import Networking
 package import Replicas
-import RequestChannels
 import Synchronization
 
 /// Allocates producer ids from blocks of 1000, which the controller assigns.

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A produce request with partitions that wait on a `ServingLoop` for their replicas.
 package protocol DelayedProduce: AnyObject {

@@ -1,10 +1,10 @@
-package import ApusCore
-package import EventLoop
-package import KafkaRecords
-package import LogStorage
+package import Core
+package import Log
 import Replicas
 package import Replication
 package import Synchronization
+package import System
+package import Wire
 
 /// An event loop for client connections, with its delayed requests and its reusable memory.
 ///

@@ -1,5 +1,5 @@
-package import ApusCore
-package import ClusterMetadata
+package import Core
+package import Metadata
 
 /// A metadata image from the perspective of clients of one listener, with the brokers and endpoints reachable there.
 package struct ListenerView {

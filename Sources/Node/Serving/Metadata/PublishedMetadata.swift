@@ -1,7 +1,7 @@
-package import ApusCore
-package import ClusterMetadata
-package import EventLoop
+package import Core
+package import Metadata
 import Synchronization
+package import System
 
 /// The latest committed metadata of this node, published for request handlers.
 ///

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 import Synchronization
 
 /// Caches a value that several metrics use, so that it is computed once for each scrape.

@@ -1,5 +1,5 @@
-package import ApusCore
-import ClusterMetadata
+package import Core
+import Metadata
 package import Replicas
 
 /// The result of a lookup: the replica, or the error code.

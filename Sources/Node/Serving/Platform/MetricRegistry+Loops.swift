@@ -1,6 +1,5 @@
-import ApusCore
-package import EventLoop
-package import Telemetry
+import Core
+package import System
 
 extension MetricRegistry {
     /// Shows for how long the loop has kept its clients waiting.

@@ -1,8 +1,6 @@
-package import EventLoop
-package import FileSystem
 package import Networking
-package import ObjectStore
 package import Replicas
+package import System
 
 /// The execution environment of a node: event loops, networks, file system and random seed. `NodeServer` creates the
 /// one of a process; simulations create their own.

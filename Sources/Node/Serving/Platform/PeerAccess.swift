@@ -1,5 +1,4 @@
 package import Networking
-package import SASL
 
 /// How this broker connects to other brokers.
 package struct PeerAccess: Sendable {

@@ -1,6 +1,6 @@
-package import ApusCore
-package import ClusterMetadata
-import KafkaProtocol
+package import Core
+import Messages
+package import Metadata
 import Networking
 
 /// ApiVersions, key 18, versions 0-5: the supported APIs, from the table that also routes requests.

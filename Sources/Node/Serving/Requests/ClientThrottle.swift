@@ -1,13 +1,11 @@
-package import ApusCore
-import Authorization
-import ClusterMetadata
 package import Configuration
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
+package import Core
+import Messages
+package import Metadata
 import Networking
-package import Quotas
 import Synchronization
+import System
+import Wire
 
 /// Enforces the client quotas of a broker: measures the usage of clients and stops reading from the connections of
 /// throttled ones. Thread-safe.

@@ -1,6 +1,6 @@
-import EventLoop
 import Networking
 package import Replication
+import System
 
 /// The waiting fetch of a connection.
 ///

@@ -1,6 +1,6 @@
-package import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
+package import Core
+import Messages
+import Wire
 
 /// The Envelope request that contains a forwarded request (KIP-590). The response is sent within its response.
 package final class Envelope: Sendable {

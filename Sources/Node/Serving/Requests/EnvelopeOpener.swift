@@ -1,10 +1,8 @@
-import ApusCore
-package import Authorization
-package import KafkaPrimitives
-import KafkaProtocol
-import KafkaStoredMessages
-import Networking
-package import RequestChannels
+import Core
+import Messages
+package import Metadata
+package import Networking
+package import Wire
 
 /// Takes the request of a client out of an Envelope (key 58, version 0), in which a broker has passed it on (KIP-590).
 ///

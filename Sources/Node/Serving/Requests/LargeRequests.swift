@@ -1,5 +1,5 @@
-package import EventLoop
 package import Replicas
+package import System
 
 /// The threads that handle the large requests of an API, which would delay the other clients of a loop.
 package struct LargeRequests: Sendable {

@@ -1,7 +1,6 @@
-import ApusCore
-import EventLoop
-import RegularExpressions
+import Core
 import Replicas
+import System
 
 /// Matches the regular expressions of clients with names, never on an event loop.
 ///

@@ -1,5 +1,5 @@
-package import ApusCore
-import LogStorage
+package import Core
+import Log
 
 /// The requests of one connection whose idempotent batches wait for the object store. It tells when their producer is
 /// blocked, so that a linger would collect nothing more from it.

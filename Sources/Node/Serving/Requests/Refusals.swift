@@ -1,6 +1,6 @@
-package import ApusCore
-import KafkaPrimitives
-package import KafkaProtocol
+package import Core
+package import Messages
+import Wire
 
 /// A request that can be answered with an error code.
 ///

@@ -1,6 +1,6 @@
-package import ApusCore
-package import KafkaRecords
-import LogStorage
+package import Core
+import Log
+package import Wire
 
 /// The batches of one connection that got an error which their producer will retry.
 ///

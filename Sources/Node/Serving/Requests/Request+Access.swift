@@ -1,7 +1,6 @@
-package import ApusCore
-package import Authorization
-import ClusterMetadata
-import KafkaProtocol
+package import Core
+import Messages
+package import Metadata
 
 extension Request {
     /// Whether it comes from the inspection of a broker. Its client id alone does not prove that.

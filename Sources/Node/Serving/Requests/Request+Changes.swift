@@ -1,6 +1,6 @@
-import ApusCore
-import Authorization
-package import KafkaProtocol
+import Core
+package import Messages
+import Metadata
 
 extension Request {
     /// The rules that decide about the change in `message`. Call it before the change.

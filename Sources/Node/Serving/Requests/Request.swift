@@ -1,8 +1,8 @@
-package import ApusCore
-package import EventLoop
-package import KafkaPrimitives
-package import KafkaProtocol
+package import Core
+package import Messages
 package import Networking
+package import System
+package import Wire
 
 /// A request of a client or another node: its header, its body, and where to send the response.
 ///

@@ -1,10 +1,9 @@
-package import ApusCore
-package import EventLoop
-package import KafkaPrimitives
-import KafkaProtocol
+package import Core
+import Messages
 package import Networking
 import Replicas
-package import Telemetry
+package import System
+import Wire
 
 /// Decodes the request headers on a listener and calls the handler of each API.
 ///

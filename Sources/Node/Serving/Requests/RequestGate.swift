@@ -1,6 +1,6 @@
-import ApusCore
-import Authorization
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 
 /// Checks every request before its handler runs: whether the caller is allowed to send it at all. Other checks that
 /// apply to all APIs also belong here.

@@ -1,9 +1,8 @@
-import ApusCore
-import EventLoop
-package import KafkaProtocol
+import Core
+package import Messages
 import Networking
 import Synchronization
-package import Telemetry
+package import System
 
 /// Request metrics of a listener: requests, errors and durations by API, and connections and bytes.
 ///

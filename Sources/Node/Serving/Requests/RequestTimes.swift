@@ -1,5 +1,5 @@
-package import ApusCore
-import KafkaProtocol
+package import Core
+import Messages
 import Networking
 import Synchronization
 

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 extension Sequence where Element: Hashable {
     /// The elements without duplicates, in the order of their first appearance. A request that names a group a thousand

@@ -1,4 +1,4 @@
-package import KafkaProtocol
+package import Messages
 
 /// An API of a listener: its supported versions and its handler.
 ///

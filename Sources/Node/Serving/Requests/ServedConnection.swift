@@ -1,5 +1,5 @@
-package import ApusCore
-package import KafkaProtocol
+package import Core
+package import Messages
 package import Networking
 
 /// The broker's state for a client connection, stored in its `userState`.

@@ -1,6 +1,6 @@
-import ApusCore
-import Authorization
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 
 extension AccessTable {
     /// Requirements of whole requests to brokers. Other requests are forwarded to the controller, which authorizes

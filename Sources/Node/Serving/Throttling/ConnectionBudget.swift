@@ -1,6 +1,6 @@
-package import ApusCore
+package import Core
+package import Metadata
 package import Networking
-package import Quotas
 import Synchronization
 
 /// Connection limits with Kafka's semantics: in total (`max.connections`), per listener (the listener's

@@ -1,5 +1,5 @@
-package import Authorization
-package import CommandLineArguments
+package import Configuration
+package import Metadata
 
 /// Parses ACLs from the options of Kafka's `kafka-acls`: every combination of principal, operation and resource.
 package struct AclOptions {

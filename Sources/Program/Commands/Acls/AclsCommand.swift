@@ -1,10 +1,9 @@
-import ApusCore
-import Authorization
-import CommandLineArguments
+import Administration
+import Client
 import Configuration
+import Core
 import Inspection
-import KafkaAdmin
-import KafkaClient
+import Metadata
 
 /// `apus acls`: like Kafka's `kafka-acls`, and explains which ACL applies.
 enum AclsCommand {

@@ -1,10 +1,9 @@
-import AdministrationAPI
-import ApusCore
-import Authorization
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
-import ManagementAPI
+import API
+import Administration
+import Client
+import Configuration
+import Core
+import Metadata
 
 /// `apus roles`: gives the ACLs of `Role:NAME` to users and groups.
 enum RolesCommand {

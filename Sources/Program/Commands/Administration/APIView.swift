@@ -1,6 +1,6 @@
-import ApusCore
-import CommandLineArguments
-import ManagementAPI
+import API
+import Configuration
+import Core
 
 /// The result of a command in the JSON of the management API, so that scripts read the same keys from both.
 struct APIView {

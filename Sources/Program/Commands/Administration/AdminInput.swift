@@ -1,8 +1,7 @@
-import ApusCore
-import CommandLineArguments
+import Client
 import Configuration
+import Core
 import Glibc
-import KafkaClient
 
 /// Reads the files and the lists that administration commands take.
 enum AdminInput {

@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 
 /// What the output of the administration commands has in common.
 enum AdminOutput {

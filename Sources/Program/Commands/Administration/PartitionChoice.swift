@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 
 /// A topic option: `orders`, or `orders:0,3` for some of its partitions.
 struct PartitionChoice: Sendable {

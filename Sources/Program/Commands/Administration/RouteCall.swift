@@ -1,12 +1,11 @@
-import ApusCore
-import CommandLineArguments
+import API
+import Administration
+import Client
+import Configuration
+import Core
 import Inspection
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
-import ManagementAPI
-import RegistryClient
+import Messages
+import Wire
 
 /// Calls routes over the Kafka connection of a command, as its user.
 struct RouteCall: Sendable {

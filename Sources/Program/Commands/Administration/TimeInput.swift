@@ -1,6 +1,5 @@
-package import ApusCore
-import CommandLineArguments
 import Configuration
+package import Core
 
 /// Times and durations in the forms of Kafka's tools.
 package enum TimeInput {

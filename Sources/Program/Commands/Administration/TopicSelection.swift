@@ -1,8 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import JavaPatterns
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 
 /// The values of an option that takes names of topics or, like Kafka's tools, regular expressions.
 ///

@@ -1,8 +1,8 @@
-import Applying
-import ApusCore
-import CommandLineArguments
+import Configuration
+import Core
 import FoundationEssentials
 import Glibc
+import Operations
 
 /// `apus apply`: makes a cluster match YAML files.
 enum ApplyCommand {

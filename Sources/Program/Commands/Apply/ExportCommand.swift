@@ -1,7 +1,7 @@
-import Applying
-import ApusCore
-import CommandLineArguments
+import Configuration
+import Core
 import FoundationEssentials
+import Operations
 
 /// `apus export`: writes the files that `apus apply` reads.
 enum ExportCommand {

@@ -1,9 +1,8 @@
-import ApusCore
 import Chaos
-import CommandLineArguments
+import Configuration
+import Core
 import FoundationEssentials
 import Glibc
-import LocalCluster
 
 /// `apus chaos`: chaos tests with real processes.
 struct ChaosCommand {

@@ -1,7 +1,6 @@
 import Chaos
-import CommandLineArguments
+import Configuration
 import FoundationEssentials
-import LocalCluster
 
 /// `apus chaos report`: creates the page of existing results.
 enum ChaosPage {

@@ -1,6 +1,6 @@
-import ApusCore
 import Chaos
-import CommandLineArguments
+import Configuration
+import Core
 
 /// The result of a run as text.
 enum ChaosReport {

@@ -1,5 +1,5 @@
-import ApusCore
-import CommandLineArguments
+import Configuration
+import Core
 import FoundationEssentials
 
 /// Finds the files of chaos scenarios.

@@ -1,12 +1,10 @@
-import ApusCore
-import ClientFiles
-import CommandLineArguments
+import Administration
+import Client
 import Configuration
-import EventLoop
-import KafkaAdmin
-import KafkaClient
-import KafkaRecords
+import Core
 import Networking
+import System
+import Wire
 
 /// The connection of a command to a cluster.
 struct ClientSession: Sendable {

@@ -1,8 +1,8 @@
-import ApusCore
-import ClientFiles
-import CommandLineArguments
-import KafkaClient
-import SASL
+import Administration
+import Client
+import Configuration
+import Core
+import Networking
 
 /// The cluster that a command uses: from its options, from the environment, or from a saved context.
 ///

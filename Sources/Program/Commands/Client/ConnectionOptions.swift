@@ -1,4 +1,4 @@
-import CommandLineArguments
+import Configuration
 
 /// The options that say where a cluster is and how to log in. A context is a saved value of this type.
 struct ConnectionOptions: Codable, Equatable, Sendable {

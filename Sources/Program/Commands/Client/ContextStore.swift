@@ -1,8 +1,8 @@
-import ApusCore
-import CommandLineArguments
+import Chaos
+import Configuration
+import Core
 import FoundationEssentials
 import Glibc
-import LocalCluster
 
 /// The saved contexts of a user, in `~/.config/apus/contexts`.
 ///

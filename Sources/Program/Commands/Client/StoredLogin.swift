@@ -1,9 +1,7 @@
-import ApusCore
-import ByteSlices
-import CommandLineArguments
-import EventLoop
-import SASL
-import WebClient
+import Configuration
+import Core
+import Networking
+import System
 
 /// What `apus login` keeps in a context: a short-lived token of the brokers, and the secret that gets the next one.
 struct StoredLogin: Codable, Sendable {

@@ -1,12 +1,9 @@
-import ApusCore
-import CommandLineArguments
+import Assembly
 import Configuration
-import EventLoop
-import FileSystem
-import NodeAssembly
-import ObjectStore
-import StoreAdministration
-import StoredObjects
+import Core
+import Operations
+import System
+import Wire
 
 /// `apus cloud`
 enum CloudCommand {

@@ -1,8 +1,8 @@
-import ApusCore
-import CommandLineArguments
-import ObjectStore
-import StoreAdministration
-import StoredObjects
+import Configuration
+import Core
+import Operations
+import System
+import Wire
 
 /// The output of `apus cloud status`.
 struct StoreReport {

@@ -1,12 +1,11 @@
-import ApusCore
-import CommandLineArguments
+import Administration
+import Chaos
+import Client
 import Configuration
-import EventLoop
+import Core
 import FoundationEssentials
 import Glibc
-import KafkaAdmin
-import KafkaClient
-import LocalCluster
+import System
 
 /// `apus cluster`: runs a local cluster, and shows the state of any cluster.
 enum ClusterCommand {

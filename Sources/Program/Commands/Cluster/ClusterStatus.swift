@@ -1,9 +1,9 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
-import LocalCluster
+import Administration
+import Chaos
+import Client
+import Configuration
+import Core
+import System
 
 /// `apus cluster status`: the state of any cluster over the network, or the processes and zones of a local one.
 enum ClusterStatus {

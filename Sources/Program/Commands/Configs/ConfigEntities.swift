@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 
 /// The entities that the options of `apus configs` select.
 struct ConfigEntities: Sendable {

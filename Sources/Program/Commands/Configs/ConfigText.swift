@@ -1,6 +1,5 @@
-import ApusCore
-package import CommandLineArguments
-import Configuration
+package import Configuration
+import Core
 
 /// Configs as users write them on a command line: `retention.ms=7d`, or Kafka's `a=1,b=[x,y]`.
 package enum ConfigText {

@@ -1,8 +1,7 @@
-import ApusCore
-import CommandLineArguments
+import Administration
+import Client
 import Configuration
-import KafkaAdmin
-import KafkaClient
+import Core
 
 /// `apus configs`: like Kafka's `kafka-configs` for topics, brokers, groups, loggers and client metrics.
 enum ConfigsCommand {

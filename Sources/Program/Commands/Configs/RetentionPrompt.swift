@@ -1,8 +1,8 @@
-import ApusCore
-import CommandLineArguments
+import Administration
+import Client
+import Configuration
+import Core
 import Glibc
-import KafkaAdmin
-import KafkaClient
 
 /// Asks the person at a terminal before a change that can lose records.
 enum RetentionPrompt {

@@ -1,8 +1,8 @@
-import ApusCore
-import CommandLineArguments
+import Administration
+import Chaos
+import Configuration
+import Core
 import Glibc
-import KafkaAdmin
-import LocalCluster
 
 /// `apus connect`: runs the workers of Kafka Connect on this machine.
 enum ConnectCommand {

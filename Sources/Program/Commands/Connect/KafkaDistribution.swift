@@ -1,4 +1,4 @@
-import CommandLineArguments
+import Configuration
 import FoundationEssentials
 import Glibc
 

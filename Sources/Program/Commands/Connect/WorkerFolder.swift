@@ -1,8 +1,7 @@
-import CommandLineArguments
+import Chaos
 import Configuration
 import FoundationEssentials
 import Glibc
-import LocalCluster
 
 /// The files of a Connect cluster on this machine. Only their owner can open the directory, because they have passwords.
 ///

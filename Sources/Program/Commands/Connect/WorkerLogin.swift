@@ -1,9 +1,8 @@
-import ApusCore
-import ClientFiles
-import CommandLineArguments
+import Administration
+import Client
 import Configuration
-import KafkaClient
-import SASL
+import Core
+import Networking
 
 /// How workers and their connectors log in at the brokers. They never get the credentials of the user who starts them.
 struct WorkerLogin: Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Decides which workers of a Connect cluster run on this machine. Workers are numbered from 0.
 ///

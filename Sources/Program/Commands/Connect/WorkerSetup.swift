@@ -1,12 +1,10 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import CommandLineArguments
+import Administration
+import Client
 import Configuration
+import Core
 import FoundationEssentials
-import KafkaAdmin
-import KafkaClient
-import WebClient
+import Metadata
+import System
 
 /// Creates what the workers of a Connect cluster need: their files, topics, user and ACLs, and their registration at the brokers.
 struct WorkerSetup: Sendable {

@@ -1,14 +1,11 @@
-import ApusCore
-import ClientFiles
-import CommandLineArguments
+import Administration
+import Chaos
+import Client
 import Configuration
-import EventLoop
+import Core
 import Glibc
-import KafkaAdmin
-import KafkaClient
-import LocalCluster
 import Networking
-import WebClient
+import System
 
 /// Runs the workers that `WorkerPool` asks for. The kernel kills them if this process dies, so none is ever left behind.
 struct WorkerSupervisor {

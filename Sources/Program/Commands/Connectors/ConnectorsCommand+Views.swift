@@ -1,9 +1,9 @@
-import Applying
-import ApusCore
-import CommandLineArguments
-import Connectors
-import KafkaAdmin
-import ManagementAPI
+import API
+import Administration
+import Configuration
+import Core
+import Inspection
+import Operations
 
 // The subcommands that only read.
 extension ConnectorsCommand {

@@ -1,9 +1,8 @@
-import Applying
-import ApusCore
-import CommandLineArguments
+import Administration
 import Configuration
-import Connectors
-import KafkaAdmin
+import Core
+import Inspection
+import Operations
 
 /// `apus connectors`: manages the connectors of Kafka Connect through the brokers.
 enum ConnectorsCommand {

@@ -1,14 +1,10 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 import RecordTools
-import RegistryClient
-import SchemaCatalog
-import SchemaFormats
-import SchemaLanguage
-import SchemaRegistry
+import Schemas
+import System
 
 /// The options that select and decode records.
 extension ConsumeCommand {

@@ -1,12 +1,10 @@
-import ApusCore
-import ClientFiles
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 import RecordTools
-import RegistryClient
-import SchemaCatalog
+import Schemas
+import System
 
 /// `apus consume`: like Kafka's `kafka-console-consumer`.
 enum ConsumeCommand {

@@ -1,9 +1,8 @@
-import ApusCore
-import ClientFiles
-import CommandLineArguments
+import Administration
+import Client
+import Configuration
+import Core
 import Glibc
-import KafkaAdmin
-import KafkaClient
 
 /// `apus context`: saves connection options under a name.
 enum ContextCommand {

@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
+import Configuration
+import Core
 import Glibc
+import System
 
 /// `apus login` and `apus logout`: single sign-on for a context, by the device flow of RFC 8628.
 enum LoginCommand {

@@ -1,9 +1,9 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
-import LocalCluster
+import Administration
+import Chaos
+import Client
+import Configuration
+import Core
+import System
 
 /// `apus demo-cloud`: deletes the disk of a broker while a cloud topic is written, and checks that no record is lost.
 struct CloudDemoCommand {

@@ -1,10 +1,10 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
-import LocalCluster
+import Administration
+import Chaos
+import Client
+import Configuration
+import Core
 import RecordTools
+import System
 
 /// `apus demo`: kills a node while records are written and read, and checks that no record is lost.
 struct DemoCommand {

@@ -1,9 +1,9 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
+import Administration
+import Client
+import Configuration
+import Core
 import Inspection
-import KafkaAdmin
-import KafkaClient
+import System
 
 /// Shows what the cluster's own inspection makes of the node that a demo kills.
 final class DemoFindings {

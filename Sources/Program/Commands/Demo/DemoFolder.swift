@@ -1,7 +1,7 @@
-import CommandLineArguments
+import Chaos
+import Configuration
 import FoundationEssentials
 import Glibc
-import LocalCluster
 
 /// The default directory of a demo.
 enum DemoFolder {

@@ -1,9 +1,8 @@
-import ApusCore
-import EventLoop
-import KafkaClient
-import KafkaPrimitives
-import KafkaRecords
+import Client
+import Core
 import Synchronization
+import System
+import Wire
 
 /// A consumer group that reads numbered records while they are written.
 final class DemoGroup: Sendable {

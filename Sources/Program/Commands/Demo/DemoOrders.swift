@@ -1,4 +1,4 @@
-import Parquet
+import Tables
 
 /// Orders in Avro. All fields of an order follow from its number, so that a record and a row can be checked alone.
 struct DemoOrders: Sendable {

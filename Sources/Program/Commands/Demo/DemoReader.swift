@@ -1,8 +1,7 @@
-import ApusCore
-import EventLoop
-import KafkaClient
-import KafkaPrimitives
-import KafkaRecords
+import Client
+import Core
+import System
+import Wire
 
 /// Reads all records of a topic into a ledger.
 final class DemoReader: ConsumerHandler, @unchecked Sendable {

@@ -1,12 +1,11 @@
-import ApusCore
-import CommandLineArguments
+import Administration
+import Chaos
+import Client
 import Configuration
-import EventLoop
+import Core
 import FoundationEssentials
-import KafkaAdmin
-import KafkaClient
-import LocalCluster
 import RecordTools
+import System
 
 /// Shared by the demos: the local cluster, the topic, the writer and the result.
 struct DemoStage {

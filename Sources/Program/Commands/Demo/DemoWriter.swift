@@ -1,9 +1,9 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaClient
+import Client
+import Configuration
+import Core
 import RecordTools
 import Synchronization
+import System
 
 /// Writes numbered records at a constant rate to all partitions in turn, and records the results.
 final class DemoWriter: ProducerHandler, @unchecked Sendable {

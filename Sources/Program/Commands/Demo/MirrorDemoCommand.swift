@@ -1,13 +1,12 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
+import Administration
+import Chaos
+import Client
+import Configuration
+import Core
 import FoundationEssentials
 import Inspection
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import KafkaRecords
-import LocalCluster
+import System
+import Wire
 
 /// `apus demo-mirror`: moves a busy cluster to another, and checks every record and offset.
 struct MirrorDemoCommand {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Measures how long each partition is unavailable after a fault.
 ///

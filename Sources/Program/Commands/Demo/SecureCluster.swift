@@ -1,9 +1,8 @@
-import CommandLineArguments
+import Chaos
 import Configuration
-import EventLoop
 import FoundationEssentials
 import Glibc
-import LocalCluster
+import System
 
 /// Runs the nodes of an example cluster with TLS and SASL in a separate directory, which is deleted at the end. The
 /// nodes are also stopped if this process is killed.

@@ -1,16 +1,12 @@
-import ApusCore
-import ByteSlices
-import CommandLineArguments
-import EventLoop
+import Administration
+import Chaos
+import Client
+import Configuration
+import Core
 import FoundationEssentials
-import Iceberg
-import KafkaAdmin
-import KafkaClient
-import LocalCluster
-import Parquet
-import RegistryClient
-import SchemaLanguage
-import WebClient
+import Schemas
+import System
+import Tables
 
 /// `apus demo-tables`: kills a broker while a topic with a table is written, and compares the table with the topic.
 struct TableDemoCommand {

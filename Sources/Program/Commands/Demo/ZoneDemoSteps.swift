@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
+import Chaos
+import Configuration
+import Core
 import Glibc
-import LocalCluster
 import RecordTools
 
 /// The steps of the zone demo: kill a zone, wait until all partitions are writable, restart the zone, wait until all

@@ -1,7 +1,7 @@
-import ApusCore
-import KafkaAdmin
-import KafkaClient
-import LocalCluster
+import Administration
+import Chaos
+import Client
+import Core
 import Synchronization
 
 /// Requests the state of the zones repeatedly in its own task, because responses may take long while nodes are down.

@@ -1,4 +1,3 @@
-import CommandLineArguments
 import Configuration
 
 /// Where the node of `apus dev` listens, and the configs that say so.

@@ -1,14 +1,11 @@
-import ApusCore
-import CommandLineArguments
+import Administration
+import Client
 import Configuration
-import EventLoop
-import FileSystem
+import Core
 import FoundationEssentials
 import Glibc
-import KafkaAdmin
-import KafkaClient
-import StorageFormat
-import Telemetry
+import Log
+import System
 
 /// `apus dev`: one node in the foreground that needs no configuration.
 struct DevCommand: Sendable {

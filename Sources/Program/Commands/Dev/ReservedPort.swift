@@ -1,4 +1,4 @@
-import CommandLineArguments
+import Configuration
 import Glibc
 
 /// Finds ports for the listeners of a node, whose configs must name them before it starts.

@@ -1,4 +1,4 @@
-import CommandLineArguments
+import Configuration
 import RecordTools
 
 /// `apus dump-log`: like Kafka's `kafka-dump-log`.

@@ -1,8 +1,8 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
-import StorageFormat
+import Administration
+import Client
+import Configuration
+import Core
+import Log
 
 /// `apus features`: like Kafka's `kafka-features`.
 enum FeaturesCommand {

@@ -1,12 +1,11 @@
-import ApusCore
-import ClusterMetadata
-import Coordinators
-import Groups
-import KafkaAdmin
-import KafkaClient
-import KafkaRecords
-import KafkaStoredMessages
-import StateMachine
+import Administration
+import Broker
+import Client
+import Coordination
+import Core
+import Messages
+import Metadata
+import Wire
 
 /// Reads from `__consumer_offsets` when a group committed its offsets, because no API returns that. This works with every
 /// Kafka broker.

@@ -1,11 +1,10 @@
-import ApusCore
-import ClusterMetadata
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
-import ManagementAPI
-import RecordsAPI
+import API
+import Administration
+import Client
+import Configuration
+import Core
+import Metadata
+import System
 
 /// `apus groups dead-letters` and `apus groups redrive`.
 enum DeadLetterCommands {

@@ -1,8 +1,8 @@
-package import ApusCore
-import CommandLineArguments
+import Administration
+import Client
+import Configuration
+package import Core
 import Inspection
-import KafkaAdmin
-import KafkaClient
 
 // What `apus groups describe` shows only for share groups and streams groups.
 extension GroupReport {

@@ -1,8 +1,8 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
-import Lag
+import Administration
+import Client
+import Configuration
+import Core
+import Metadata
 
 extension GroupReport {
     /// The line with the state of the group.

@@ -1,9 +1,9 @@
-package import ApusCore
-import CommandLineArguments
-import EventLoop
-package import KafkaAdmin
-import KafkaClient
-package import Lag
+package import Administration
+import Client
+import Configuration
+package import Core
+package import Metadata
+import System
 
 /// `apus groups describe`: the partitions of a group with their members and lag, as a table or as JSON.
 package struct GroupReport: Hashable, Sendable {

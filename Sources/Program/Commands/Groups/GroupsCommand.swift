@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 
 /// `apus groups`: like Kafka's `kafka-consumer-groups`, `kafka-share-groups` and `kafka-streams-groups`.
 enum GroupsCommand {

@@ -1,5 +1,5 @@
-package import ApusCore
-package import CommandLineArguments
+package import Configuration
+package import Core
 
 /// The CSV file of `kafka-consumer-groups --export` and `--from-file`. A line is `topic,partition,offset` for one group, or
 /// `group,topic,partition,offset`.

@@ -1,8 +1,8 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
+import System
 
 /// `apus groups reset-offsets`: shows the new offsets of groups, and sets them with `--execute`.
 enum OffsetReset {

@@ -1,8 +1,8 @@
-import ApusCore
-import EventLoop
-import KafkaClient
-import KafkaRecords
-import Lag
+import Client
+import Core
+import Metadata
+import System
+import Wire
 
 /// Fetches a few records at the committed offset of each partition, to get the age of the first unread record and to
 /// estimate the size of the lag. This works with every Kafka broker. Everything happens on the cluster's loop.

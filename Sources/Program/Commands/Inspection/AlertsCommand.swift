@@ -1,9 +1,8 @@
-import Alerts
-import ApusCore
-import CommandLineArguments
+import Administration
+import Client
+import Configuration
+import Core
 import Inspection
-import KafkaAdmin
-import KafkaClient
 
 /// `apus alerts`: rules on consumer groups, silences and receivers.
 enum AlertsCommand {

@@ -1,5 +1,5 @@
-import ApusCore
-import CommandLineArguments
+import Configuration
+import Core
 import Inspection
 
 /// `apus inspect`: what is wrong with the cluster.

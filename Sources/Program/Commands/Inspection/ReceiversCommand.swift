@@ -1,6 +1,5 @@
-import Alerts
-import ApusCore
-import CommandLineArguments
+import Configuration
+import Core
 import Inspection
 
 /// `apus alerts receivers` and `apus alerts test`: where notifications go.

@@ -1,8 +1,8 @@
-import ApusCore
-import CommandLineArguments
+import API
+import Configuration
+import Core
 import FoundationEssentials
 import Inspection
-import ManagementAPI
 
 /// `apus report`: the daily report, and the availability of a month.
 enum ReportCommand {

@@ -1,6 +1,6 @@
-import CommandLineArguments
-import EventLoop
+import Configuration
 import FoundationEssentials
+import System
 
 /// The files that come with the program. They are found relative to it, so an installation can be moved.
 ///

@@ -1,14 +1,12 @@
-import ApusCore
-import CommandLineArguments
+import Administration
+import Client
 import Configuration
-import EventLoop
+import Core
 import Glibc
-import KafkaAdmin
-import KafkaClient
-import Monitoring
-import Rollout
+import Inspection
+import Networking
 import Synchronization
-import Telemetry
+import System
 
 /// `apus kubernetes`
 enum KubernetesCommand {

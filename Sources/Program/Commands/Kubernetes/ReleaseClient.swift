@@ -1,11 +1,9 @@
-import ApusCore
-import ByteSlices
-import CommandLineArguments
-import Digests
+import Configuration
+import Core
 import FoundationEssentials
-import Rollout
-import SASL
-import WebClient
+import Inspection
+import Networking
+import System
 
 /// Reads and changes a release at the API server of Kubernetes, with the service account of the pod. All calls block.
 ///

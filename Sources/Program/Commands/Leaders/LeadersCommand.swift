@@ -1,9 +1,9 @@
-import ApusCore
-import CommandLineArguments
+import Administration
+import Client
+import Configuration
+import Core
 import Inspection
-import KafkaAdmin
-import KafkaClient
-import LossReports
+import Metadata
 
 /// `apus leaders`: like Kafka's `kafka-leader-election`.
 enum LeadersCommand {

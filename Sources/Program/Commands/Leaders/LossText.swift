@@ -1,5 +1,5 @@
-import ApusCore
-import CommandLineArguments
+import Configuration
+import Core
 import Inspection
 
 /// A loss report of the management API as text.

@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 
 /// `apus log-dirs`: shows the log directories of brokers, and moves replicas between them.
 enum LogDirsCommand {

@@ -1,10 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import KafkaRecords
+import Administration
+import Client
+import Configuration
+import Core
+import Metadata
+import Wire
 
 /// `apus mirror export`: prints the records that a failback has set aside.
 enum AsideExport {

@@ -1,9 +1,9 @@
-import ApusCore
-import CommandLineArguments
+import API
+import Administration
+import Client
+import Configuration
+import Core
 import Inspection
-import KafkaAdmin
-import KafkaClient
-import ManagementAPI
 
 /// `apus mirror`: copies another cluster with its offsets, and takes over from it.
 enum MirrorCommand {

@@ -1,5 +1,5 @@
-import ApusCore
-import CommandLineArguments
+import Configuration
+import Core
 import Inspection
 
 /// The responses of the routes of mirrors as text.

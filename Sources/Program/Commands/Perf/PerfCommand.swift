@@ -1,10 +1,10 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
+import Chaos
+import Client
+import Configuration
+import Core
 import Glibc
-import KafkaClient
-import LocalCluster
 import RecordTools
+import System
 
 /// `apus perf`: measures throughput, latency and CPU usage.
 enum PerfCommand {

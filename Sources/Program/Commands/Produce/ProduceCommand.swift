@@ -1,13 +1,11 @@
-import ApusCore
-import ClientFiles
-import CommandLineArguments
-import EventLoop
+import Administration
+import Client
+import Configuration
+import Core
 import Glibc
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import KafkaRecords
 import RecordTools
+import System
+import Wire
 
 /// `apus produce`: writes lines of standard input as records.
 enum ProduceCommand {

@@ -1,6 +1,5 @@
-import ApusCore
-package import CommandLineArguments
-import Configuration
+package import Configuration
+import Core
 import FoundationEssentials
 import Glibc
 

@@ -1,4 +1,4 @@
-import CommandLineArguments
+import Configuration
 
 /// `apus completion`: prints the completion scripts for shells.
 enum CompletionCommand {

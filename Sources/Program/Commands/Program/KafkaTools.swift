@@ -1,4 +1,4 @@
-import CommandLineArguments
+import Configuration
 
 /// The options and actions of Kafka's tools that the commands do not declare: each is another name for one that they do, or
 /// is refused with what to use instead. `Tests/Compatibility/kafka-tools.txt` lists all options of the tools.

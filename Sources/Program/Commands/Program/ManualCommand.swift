@@ -1,4 +1,4 @@
-import CommandLineArguments
+import Configuration
 import FoundationEssentials
 
 /// `apus manual`: writes the manual pages.

@@ -1,11 +1,10 @@
-import ApusCore
-import ClientFiles
-import CommandLineArguments
-import EventLoop
+import Administration
+import Client
+import Configuration
+import Core
 import Glibc
-import KafkaAdmin
-import KafkaClient
 import Networking
+import System
 
 /// `apus demo-secure`: starts a cluster with TLS, SASL and ACLs, and prints commands to try.
 struct SecureDemoCommand {

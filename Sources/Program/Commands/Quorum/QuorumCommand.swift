@@ -1,10 +1,9 @@
-import ApusCore
-import CommandLineArguments
+import Administration
+import Client
 import Configuration
-import FileSystem
-import KafkaAdmin
-import KafkaClient
-import StorageFormat
+import Core
+import Log
+import System
 
 /// `apus quorum`: like Kafka's `kafka-metadata-quorum`.
 enum QuorumCommand {

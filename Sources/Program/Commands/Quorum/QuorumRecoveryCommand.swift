@@ -1,16 +1,13 @@
-import ApusCore
-import ClusterMetadata
-import CommandLineArguments
+import Assembly
+import Client
 import Configuration
-import EventLoop
-import FileSystem
+import Core
 import Glibc
-import KafkaClient
-import KafkaPrimitives
-import LossReports
-import NodeAssembly
-import QuorumRecovery
+import Metadata
+import Operations
 import Raft
+import System
+import Wire
 
 /// `apus quorum inspect` and `apus quorum recover`, which work on the directories of a stopped node.
 enum QuorumRecoveryCommand {

@@ -1,5 +1,5 @@
-import ApusCore
-import QuorumRecovery
+import Core
+import Operations
 import Raft
 
 extension NodeReport {

@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 
 /// `apus quotas`: like `kafka-configs` for users, clients and ips.
 enum QuotasCommand {

@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 
 /// `apus reassign`: like Kafka's `kafka-reassign-partitions`.
 enum ReassignCommand {

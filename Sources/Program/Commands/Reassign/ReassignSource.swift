@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 
 /// Where the plan of `apus reassign` comes from: a file, or options from which it is generated.
 struct ReassignSource: Sendable {

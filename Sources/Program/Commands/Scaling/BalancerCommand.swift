@@ -1,10 +1,8 @@
-import ApusCore
-import Balancing
-import CommandLineArguments
+import Administration
+import Client
 import Configuration
-import KafkaAdmin
-import KafkaClient
-import Scaling
+import Controller
+import Core
 
 /// `apus balancer`: shows and configures the balancer.
 enum BalancerCommand {

@@ -1,9 +1,8 @@
-import ApusCore
-import Balancing
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
-import Scaling
+import Administration
+import Client
+import Configuration
+import Controller
+import Core
 import Synchronization
 
 /// `apus brokers`: lists brokers and takes them out of a cluster.

@@ -1,17 +1,13 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import ManagementAPI
+import API
+import Administration
+import Client
+import Configuration
+import Core
 import RecordTools
-import RegistryClient
-import SchemaCatalog
-import SchemaFormats
-import SchemaLanguage
-import SchemaRegistry
+import Schemas
 import Synchronization
+import System
+import Wire
 
 extension RegistryCall {
     /// Runs `body` in the session that the options describe.

@@ -1,17 +1,12 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import ManagementAPI
-import RegistryClient
-import SchemaCatalog
-import SchemaLanguage
-import SchemaRegistry
-import WebClient
+import API
+import Administration
+import Client
+import Configuration
+import Core
+import Messages
+import Schemas
+import System
+import Wire
 
 /// `apus schemas import` and `export`: moving from another registry, and back.
 enum SchemaTransfer {

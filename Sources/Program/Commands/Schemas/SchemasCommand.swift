@@ -1,10 +1,8 @@
-import ApusCore
-import CommandLineArguments
-import ManagementAPI
-import RegistryClient
-import SchemaCatalog
-import SchemaLanguage
-import SchemaRegistry
+import API
+import Administration
+import Configuration
+import Core
+import Schemas
 
 /// `apus schemas`: the subjects and versions of the schema registry.
 enum SchemasCommand {

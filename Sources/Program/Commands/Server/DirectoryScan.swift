@@ -1,7 +1,7 @@
-import ApusCore
 import Configuration
-import FileSystem
-import StorageFormat
+import Core
+import Log
+import System
 
 /// What the log directories of a node mean for its start. Reads them without changing or locking them.
 struct DirectoryScan {

@@ -1,10 +1,9 @@
-import ApusCore
-import CommandLineArguments
+import Assembly
+import Client
 import Configuration
-import EventLoop
-import KafkaClient
-import NodeAssembly
-import StorageFormat
+import Core
+import Log
+import System
 
 /// Decides how `apus server --from-environment` formats a controller that has no metadata log. The variables are the
 /// same at the first start of a cluster and after the loss of a volume, so it asks the other controllers.

@@ -1,9 +1,8 @@
-import ApusCore
-import CommandLineArguments
+import Chaos
 import Configuration
-import EventLoop
+import Core
 import Glibc
-import LocalCluster
+import System
 
 /// `apus health`
 enum HealthCommand {

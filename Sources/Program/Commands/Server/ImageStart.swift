@@ -1,9 +1,6 @@
-import CommandLineArguments
 import Configuration
-import EventLoop
-import FileSystem
-import StorageFormat
-import Telemetry
+import Log
+import System
 
 /// What `apus server --from-environment` does before the node starts.
 struct ImageStart {

@@ -1,9 +1,8 @@
-import ApusCore
+import Assembly
 import Configuration
-import Monitoring
-import NodeAssembly
-import ServiceAssembly
-import Telemetry
+import Core
+import Networking
+import System
 
 /// Runs a node in this process, with its listener for metrics and health.
 enum NodeRun {

@@ -1,8 +1,7 @@
-import ApusCore
-import CommandLineArguments
+import Assembly
 import Configuration
-import NodeAssembly
-import Telemetry
+import Core
+import System
 
 /// `apus server`
 enum ServerCommand {

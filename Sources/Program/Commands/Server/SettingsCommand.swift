@@ -1,6 +1,5 @@
-import ApusCore
-import CommandLineArguments
 import Configuration
+import Core
 
 /// `apus settings`
 enum SettingsCommand {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The problems of a broker with its object store, as `/health` shows them.
 package struct StoreProblems {

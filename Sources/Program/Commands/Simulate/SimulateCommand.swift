@@ -1,7 +1,7 @@
-import CommandLineArguments
-import EventLoop
+import Configuration
 import FoundationEssentials
 import Glibc
+import System
 
 /// `apus simulate`: runs the program `apus-simulate`, which is separate to keep the simulator out of the server.
 enum SimulateCommand {

@@ -1,9 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import CommandLineArguments
-import KafkaPrimitives
-import KafkaStoredMessages
-import SASL
+import Configuration
+import Core
+import Messages
+import Metadata
+import Networking
+import Wire
 
 /// The value of `--add-scram`: `SCRAM-SHA-256=[name=alice,password=secret,iterations=8192]`, or base64 `salt` and
 /// `saltedpassword` instead of the password. Values cannot contain commas. Error messages never contain values.

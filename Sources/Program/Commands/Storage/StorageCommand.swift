@@ -1,8 +1,7 @@
-import ApusCore
-import CommandLineArguments
 import Configuration
-import FileSystem
-import StorageFormat
+import Core
+import Log
+import System
 
 /// `apus storage`: like Kafka's `kafka-storage`.
 enum StorageCommand {

@@ -1,10 +1,8 @@
-import ApusCore
-import CommandLineArguments
+import Assembly
 import Configuration
-import EventLoop
-import FileSystem
-import NodeAssembly
-import StorageFormat
+import Core
+import Log
+import System
 
 /// `apus storage format`
 enum StorageFormatCommand {

@@ -1,7 +1,7 @@
-import ApusCore
-import CommandLineArguments
+import API
+import Configuration
+import Core
 import Inspection
-import ManagementAPI
 
 /// `apus tables`: the Iceberg tables of topics.
 enum TablesCommand {

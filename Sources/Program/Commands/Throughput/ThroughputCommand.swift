@@ -1,15 +1,12 @@
-import ApusCore
-import CommandLineArguments
+import API
+import Administration
+import Client
 import Configuration
-import Elasticity
-import EventLoop
-import FileSystem
+import Core
 import Inspection
-import KafkaAdmin
-import KafkaClient
-import ManagementAPI
-import Throughput
-import ThroughputAPI
+import Operations
+import Replication
+import System
 
 /// `apus throughput`: the reserved rates and ceilings of the whole cluster.
 enum ThroughputCommand {

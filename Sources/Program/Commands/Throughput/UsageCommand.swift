@@ -1,8 +1,8 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
+import Configuration
+import Core
 import Inspection
-import Metering
+import Replication
+import System
 
 /// `apus usage`: the ledger of the cluster.
 enum UsageCommand {

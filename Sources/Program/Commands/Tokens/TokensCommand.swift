@@ -1,8 +1,8 @@
-import ApusCore
-import Authorization
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
+import Metadata
 
 /// `apus tokens`: like Kafka's `kafka-delegation-tokens`. Tokens are named by their ids, so that their secrets do not
 /// occur on command lines.

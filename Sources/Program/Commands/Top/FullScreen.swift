@@ -1,4 +1,4 @@
-import CommandLineArguments
+import Configuration
 import Glibc
 
 /// A line of a full screen.

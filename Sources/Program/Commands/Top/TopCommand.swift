@@ -1,9 +1,9 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
 import Synchronization
+import System
 
 /// `apus top`: shows a cluster live.
 enum TopCommand {

@@ -1,7 +1,7 @@
-package import ApusCore
-import CommandLineArguments
-package import KafkaAdmin
-import KafkaClient
+package import Administration
+import Client
+import Configuration
+package import Core
 
 /// One report of `apus top`, as lines for a screen, as text or as JSON. Columns keep their width when numbers change.
 package struct TopPage: Sendable {

@@ -1,8 +1,8 @@
-import ApusCore
-import EventLoop
+import Administration
+import Client
+import Core
 import Inspection
-import KafkaAdmin
-import KafkaClient
+import System
 
 /// Takes the pages of `apus top`.
 struct TopWatch: Sendable {

@@ -1,10 +1,9 @@
-import AdministrationAPI
-import ApusCore
-import ClusterMetadata
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
-import ManagementAPI
+import API
+import Administration
+import Client
+import Configuration
+import Core
+import Metadata
 
 /// `apus topics bin`, `undelete` and `purge`.
 enum BinCommands {

@@ -1,8 +1,8 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
+import System
 
 /// `apus topics delete-records`: like Kafka's `kafka-delete-records`.
 enum DeleteRecordsCommand {

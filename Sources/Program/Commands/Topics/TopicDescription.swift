@@ -1,8 +1,8 @@
-import ApusCore
-import ClusterMetadata
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+import Core
+import Metadata
 
 /// `apus topics describe`: a topic with its configs and partitions, as a table or as JSON.
 struct TopicDescription: Sendable {

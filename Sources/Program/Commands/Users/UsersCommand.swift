@@ -1,9 +1,9 @@
-import ApusCore
-import CommandLineArguments
+import Administration
+import Client
+import Configuration
+import Core
 import Glibc
-import KafkaAdmin
-import KafkaClient
-import SASL
+import Networking
 
 /// `apus users`: like `kafka-configs` for SCRAM credentials.
 enum UsersCommand {

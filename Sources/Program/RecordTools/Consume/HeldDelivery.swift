@@ -1,7 +1,7 @@
-import ApusCore
-import KafkaClient
-import KafkaRecords
-import Shares
+import Client
+import Coordination
+import Core
+import Wire
 
 /// Acquired records that wait for the output. It decides when to accept them and when to renew their locks.
 struct HeldDelivery {

@@ -1,6 +1,6 @@
-import ApusCore
-import CommandLineArguments
-import EventLoop
+import Configuration
+import Core
+import System
 
 /// The lines of one batch on their way to the output. It knows which of them are written.
 ///

@@ -1,11 +1,8 @@
-import ApusCore
-import CommandLineArguments
-import KafkaClient
-import KafkaPrimitives
-import KafkaRecords
-package import SchemaCatalog
-package import SchemaFormats
-package import SchemaLanguage
+import Client
+import Configuration
+import Core
+package import Schemas
+import Wire
 
 /// Which records `apus consume` prints, and how it decodes them.
 package struct RecordContent {

@@ -1,7 +1,6 @@
-package import ApusCore
-package import CommandLineArguments
-import KafkaPrimitives
-package import KafkaRecords
+package import Configuration
+package import Core
+package import Wire
 
 /// The output format of a record, with the properties of Kafka's console consumer.
 package struct RecordFormat: Hashable, Sendable {

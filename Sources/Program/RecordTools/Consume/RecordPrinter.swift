@@ -1,9 +1,9 @@
-package import ApusCore
-package import CommandLineArguments
-package import EventLoop
-package import KafkaClient
-import KafkaRecords
-package import Shares
+package import Client
+package import Configuration
+package import Coordination
+package import Core
+package import System
+import Wire
 
 /// Prints the records of a consumer or a group member on its loop until the command ends.
 ///

@@ -1,7 +1,6 @@
-import ApusCore
-import FileSystem
-import KafkaPrimitives
-import KafkaRecords
+import Core
+import System
+import Wire
 
 /// The positions of a segment's batches, to check its indexes.
 struct BatchPositions {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// Text files with a version, a number of entries and one entry per line: leader epochs and offset checkpoints.
 struct CheckpointDump {

@@ -1,5 +1,5 @@
-import ApusCore
-import CommandLineArguments
+import Configuration
+import Core
 
 /// A value of the output: a member of a JSON object and a column of a table.
 struct DumpField {

@@ -1,5 +1,5 @@
-import ApusCore
-package import CommandLineArguments
+package import Configuration
+import Core
 
 /// The options of `apus dump-log`.
 package struct DumpOptions {

@@ -1,5 +1,5 @@
-import ApusCore
-import CommandLineArguments
+import Configuration
+import Core
 
 /// Writes the contents of files as tables or as one JSON object per line.
 struct DumpReport {

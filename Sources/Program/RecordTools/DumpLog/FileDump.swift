@@ -1,5 +1,5 @@
-package import CommandLineArguments
-import FileSystem
+package import Configuration
+import System
 
 /// Prints and checks the files of a log directory, each according to its name.
 package enum FileDump {

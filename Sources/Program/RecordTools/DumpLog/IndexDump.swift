@@ -1,6 +1,6 @@
-import ApusCore
-import FileSystem
-import KafkaPrimitives
+import Core
+import System
+import Wire
 
 /// An offset index or time index, compared with its segment.
 ///

@@ -1,5 +1,5 @@
-import ApusCore
-import CommandLineArguments
+import Configuration
+import Core
 
 /// Small JSON files.
 enum JSONFileDump {

@@ -1,10 +1,9 @@
-import ApusCore
-import CommandLineArguments
-import Groups
-import KafkaPrimitives
-import KafkaRecords
-import KafkaStoredMessages
-import StateMachine
+import Configuration
+import Coordination
+import Core
+import Messages
+import Metadata
+import Wire
 
 extension LogDump {
     /// Decodes, checks and prints the records of a batch.

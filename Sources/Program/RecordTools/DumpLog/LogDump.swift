@@ -1,8 +1,7 @@
-import ApusCore
-import CommandLineArguments
-import FileSystem
-import KafkaPrimitives
-import KafkaRecords
+import Configuration
+import Core
+import System
+import Wire
 
 /// Prints a segment or a metadata snapshot.
 struct LogDump {

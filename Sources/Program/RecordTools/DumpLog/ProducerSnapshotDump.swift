@@ -1,8 +1,7 @@
-import ApusCore
-import FileSystem
-import KafkaPrimitives
-import KafkaRecords
-import KafkaStoredMessages
+import Core
+import Messages
+import System
+import Wire
 
 /// The producer state of a log at an offset. See `ProducerSnapshotFile` for the layout.
 enum ProducerSnapshotDump {

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 
 /// `meta.properties` (lines `key=value`) and `partition.metadata` (lines `key: value`).
 enum PropertiesDump {

@@ -1,7 +1,7 @@
-import ApusCore
-import FileSystem
-import KafkaPrimitives
-import LogStorage
+import Core
+import Log
+import System
+import Wire
 
 /// A file of a log directory, identified by its name.
 struct StoredFile {

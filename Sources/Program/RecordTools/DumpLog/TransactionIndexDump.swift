@@ -1,8 +1,8 @@
-import ApusCore
-import FileSystem
-import KafkaPrimitives
-import KafkaStoredMessages
-import LogStorage
+import Core
+import Log
+import Messages
+import System
+import Wire
 
 /// The aborted transactions that end in a segment. See `AbortedTransaction` for the layout.
 enum TransactionIndexDump {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// A histogram of latencies with a relative error of 1/32.
 package struct LatencyHistogram: Hashable, Sendable {

@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// Measures the longest time without a stored batch, for single partitions and for all together.
 package struct PauseWatch: Hashable, Sendable {

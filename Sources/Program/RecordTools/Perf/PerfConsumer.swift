@@ -1,8 +1,8 @@
-package import ApusCore
-package import EventLoop
-package import KafkaClient
-import KafkaRecords
+package import Client
+package import Core
 import Synchronization
+package import System
+import Wire
 
 /// Reads a topic on the consumer's loop and counts the records.
 package final class PerfConsumer: ConsumerHandler, @unchecked Sendable {

@@ -1,7 +1,7 @@
-import ApusCore
-package import EventLoop
-package import KafkaClient
+package import Client
+import Core
 import Synchronization
+package import System
 
 /// Writes records on the producer's loop and measures the results.
 package final class PerfProducer: ProducerHandler, @unchecked Sendable {

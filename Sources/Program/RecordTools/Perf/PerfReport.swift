@@ -1,5 +1,5 @@
-package import ApusCore
-import CommandLineArguments
+import Configuration
+package import Core
 
 /// The results of a measurement.
 package struct PerfReport: Sendable {

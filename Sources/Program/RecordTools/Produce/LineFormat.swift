@@ -1,6 +1,5 @@
-package import CommandLineArguments
-import KafkaPrimitives
-import KafkaRecords
+package import Configuration
+import Wire
 
 /// Parses a line into a record, with the properties of Kafka's console producer. A line can contain headers, key and
 /// value: `name:value,name:value<TAB>key<TAB>value`.

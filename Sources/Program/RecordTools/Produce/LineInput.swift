@@ -1,6 +1,6 @@
-package import CommandLineArguments
+package import Configuration
 import Glibc
-package import KafkaPrimitives
+package import Wire
 
 /// Reads complete lines of a file descriptor in chunks, without copying them again.
 package struct LineInput {

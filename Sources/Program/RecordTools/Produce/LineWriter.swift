@@ -1,10 +1,9 @@
-package import ApusCore
+package import Client
+package import Core
 import Dispatch
-import EventLoop
-package import KafkaClient
-package import KafkaPrimitives
-import KafkaRecords
 import Synchronization
+import System
+import Wire
 
 /// Converts lines to records on the producer's loop. The reading thread waits while too many records are in flight.
 package final class LineWriter: ProducerHandler, @unchecked Sendable {

@@ -1,6 +1,6 @@
-import ApusCore
+import Core
 import Mirroring
-import Telemetry
+import System
 
 extension CopyNotice {
     func write(to log: Logger, link: String) {

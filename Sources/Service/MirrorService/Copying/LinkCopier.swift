@@ -1,16 +1,14 @@
-import ApusCore
-import ClusterMetadata
-import EventLoop
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import LogStorage
+import Client
+import Core
+import Log
+import Messages
+import Metadata
 import Mirroring
+import Networking
 import Replicas
 import Replication
-import RequestChannels
-import Telemetry
+import System
+import Wire
 
 /// What the copiers of a broker share.
 struct CopyServices: Sendable {

@@ -1,9 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
+import Core
+import Metadata
 import Mirroring
 import Networking
 import Serving
+import Wire
 
 /// The calls by which staged commits are released.
 extension Mirrors {

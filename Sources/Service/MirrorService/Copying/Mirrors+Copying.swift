@@ -1,8 +1,8 @@
-import ApusCore
-import ClusterMetadata
-import KafkaClient
+import Client
+import Core
+import Metadata
 import Mirroring
-import SchemaFormats
+import Schemas
 
 /// The effects of a `LinkCopy` that need clients of their own.
 extension Mirrors {

@@ -1,5 +1,5 @@
-import ApusCore
-package import ClusterMetadata
+import Core
+package import Metadata
 package import Mirroring
 import Synchronization
 

@@ -1,11 +1,10 @@
-import ApusCore
-import ClusterMetadata
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Administration
+import Client
+import Core
+import Messages
+import Metadata
 import Mirroring
+import Wire
 
 /// Reads all committed records of a partition on both sides, and compares them.
 struct LogComparison: Sendable {

@@ -1,9 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import KafkaAdmin
-import KafkaClient
+import API
+import Administration
+import Client
+import Core
+import Metadata
 import Mirroring
-import ServiceContext
 
 extension Mirrors {
     /// Aborts the `ReopenedTransactions` before a failover. Returns the topics that it could not check.

@@ -1,7 +1,7 @@
-package import ApusCore
-import ClusterMetadata
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+package import Core
+import Metadata
 package import Mirroring
 import Networking
 import Synchronization

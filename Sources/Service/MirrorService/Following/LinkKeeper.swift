@@ -1,9 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import KafkaClient
+import Client
+import Core
+import Metadata
 import Mirroring
 import Synchronization
-import Telemetry
+import System
 
 /// Makes the rounds of one link, from its creation until `stop`. Thread-safe.
 final class LinkKeeper: Sendable {

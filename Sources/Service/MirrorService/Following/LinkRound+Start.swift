@@ -1,7 +1,7 @@
-import ApusCore
-package import ClusterMetadata
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Core
+package import Metadata
 package import Mirroring
 
 /// Finds where the copies of a link begin.

@@ -1,12 +1,9 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Core
+import Metadata
 import Mirroring
-import RegularExpressions
-import SchemaCatalog
-import SchemaRegistry
+import Schemas
 
 /// Copies topics, configs, groups, ACLs and schemas of a link once.
 struct LinkRound {

@@ -1,12 +1,10 @@
-package import ApusCore
-package import ClusterMetadata
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Configuration
+package import Core
+package import Metadata
 package import Mirroring
-import RegistryClient
-import SchemaCatalog
-import SchemaRegistry
+import Schemas
 
 /// What a new link would copy.
 package struct MirrorPreview: Sendable {

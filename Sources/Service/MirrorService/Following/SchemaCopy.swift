@@ -1,14 +1,10 @@
-import ApusCore
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import KafkaRecords
+import Administration
+import Client
+import Configuration
+import Core
 import Mirroring
-import RegistryClient
-import SchemaCatalog
-import SchemaFormats
-import SchemaRegistry
+import Schemas
+import Wire
 
 /// Imports the source's schemas into our registry, with their ids: from the registry of Apus, or from the topic `_schemas`
 /// if that has none. A cluster that has moved to Apus may still have the topic, with old contents.

@@ -1,9 +1,8 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 package import Serving
+import Wire
 
 extension Mirrors {
     /// Answers `/apus/v1/read-only-topics` on a broker that serves no routes to commands, so that `apus apply` does not take

@@ -1,16 +1,16 @@
-import ApusCore
-package import ClusterMetadata
-import EventLoop
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
+import API
+import Administration
+import Client
+import Core
+import Messages
+package import Metadata
 package import Mirroring
 import Networking
-import SchemaRegistry
-import ServiceContext
+import Schemas
 import Serving
 import Synchronization
+import System
+import Wire
 
 /// The mirrors of the cluster, as any broker reaches them. It checks no ACLs. Thread-safe.
 package struct Mirrors: Sendable {

@@ -1,15 +1,13 @@
-import ApusCore
-import ClientFiles
-import ClusterMetadata
+import Administration
+import Client
 import Configuration
-import EventLoop
-import FileSystem
-import KafkaClient
-import KafkaPrimitives
+import Core
+import Metadata
 import Mirroring
 import Networking
-import SecurityConfigs
 import Serving
+import System
+import Wire
 
 /// The client file of a link, as it was read last.
 struct SourceFile: Sendable {

@@ -1,13 +1,12 @@
-import ApusCore
-import ClusterMetadata
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
+import Administration
+import Client
+import Configuration
+import Core
+import Messages
+import Metadata
 import Mirroring
-import RegistryClient
-import SchemaLanguage
+import Schemas
+import Wire
 
 extension ListOffsetsRequest {
     enum Bound: Timestamp.RawValue {

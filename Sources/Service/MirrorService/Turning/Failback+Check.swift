@@ -1,8 +1,7 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Core
+import Metadata
 import Mirroring
 
 /// The checks before a turn. They change nothing.

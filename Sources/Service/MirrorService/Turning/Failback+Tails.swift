@@ -1,7 +1,7 @@
-import ApusCore
-import ClusterMetadata
-import KafkaAdmin
-import KafkaClient
+import Administration
+import Client
+import Core
+import Metadata
 import Mirroring
 import Networking
 

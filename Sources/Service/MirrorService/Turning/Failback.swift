@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 import Mirroring
 
 /// Performs the steps of a `FailbackPlan`, for a failback or for the old source's part of a reversal.

@@ -1,8 +1,8 @@
-import ApusCore
-import ClusterMetadata
-import KafkaAdmin
-import KafkaClient
-import KafkaProtocol
+import Administration
+import Client
+import Core
+import Messages
+import Metadata
 import Mirroring
 import Networking
 

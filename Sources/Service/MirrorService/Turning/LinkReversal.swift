@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+import Core
+import Metadata
 import Mirroring
 
 /// Performs the steps of a `ReversalPlan`.

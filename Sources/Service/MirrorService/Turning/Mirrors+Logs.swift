@@ -1,9 +1,9 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
+import Core
+import Metadata
 import Networking
 import Replicas
 import Serving
+import Wire
 
 extension Mirrors {
     /// Answers `logs` for this broker. An image is published after its replicas have taken it, so the answer for a link

@@ -1,12 +1,10 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Administration
+import Client
+import Core
+import Messages
+import Metadata
 import Mirroring
+import Wire
 
 /// Copies the records that only this cluster has to an `AsideTopic`, before a failback removes them.
 ///

@@ -1,12 +1,10 @@
-package import ApusCore
-import ClusterMetadata
-import Digests
-package import KafkaAdmin
-import KafkaClient
-package import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+package import Administration
+import Client
+package import Core
+import Messages
+import Metadata
 package import Mirroring
+import Wire
 
 /// Makes the fetches of `Divergence` and `TailCommits` for one topic.
 struct TailReader: Sendable {

@@ -1,13 +1,12 @@
-import ApusCore
-import ClusterMetadata
-import CommandLineArguments
-import KafkaAdmin
-import KafkaClient
-import KafkaPrimitives
+import Administration
+import Client
+import Configuration
+import Core
+import Metadata
 import Mirroring
-import RegistryClient
-import SchemaLanguage
+import Schemas
 import Synchronization
+import Wire
 
 /// Repeats the steps of a failback or reversal as long as its caller asks for the progress. Thread-safe.
 final class Turn: Sendable {

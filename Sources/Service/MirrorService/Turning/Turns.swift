@@ -1,8 +1,8 @@
-package import ApusCore
-package import ClusterMetadata
-import KafkaPrimitives
+package import Core
+package import Metadata
 package import Mirroring
 import Synchronization
+import Wire
 
 /// A command that turns the direction of a link.
 package struct TurnRequest: Equatable, Sendable {

@@ -1,9 +1,7 @@
-import ApusCore
-import ClusterMetadata
 import Controller
-import KafkaProtocol
-import KafkaStoredMessages
-import StateMachine
+import Core
+import Messages
+import Metadata
 import Testing
 
 struct ElectionTests {

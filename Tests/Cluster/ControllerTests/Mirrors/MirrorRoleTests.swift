@@ -1,8 +1,6 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
 import Controller
-import StateMachine
+import Core
+import Metadata
 import Testing
 
 /// A controller with the active link 7.

@@ -1,10 +1,7 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
 import Controller
-import KafkaProtocol
-import KafkaStoredMessages
-import StateMachine
+import Core
+import Messages
+import Metadata
 import Testing
 
 /// Two brokers that can mirror, with the topic `t` and the link `l`.

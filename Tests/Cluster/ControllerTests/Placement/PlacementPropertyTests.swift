@@ -1,5 +1,5 @@
-import ApusCore
 import Controller
+import Core
 import TestSupport
 import Testing
 

@@ -1,5 +1,5 @@
-import ApusCore
 import Controller
+import Core
 import Testing
 
 struct ReplicaPlacerTests {

@@ -1,9 +1,7 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
 import Controller
-import KafkaProtocol
-import StateMachine
+import Core
+import Messages
+import Metadata
 import Testing
 
 @Suite struct AccessControlTests {

@@ -1,12 +1,9 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
 import Controller
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaStoredMessages
-import StateMachine
+import Core
+import Messages
+import Metadata
 import Testing
+import Wire
 
 @Suite("Delegation tokens")
 struct DelegationTokenTests {

@@ -1,11 +1,9 @@
-import ApusCore
-import ClusterMetadata
 import Controller
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaStoredMessages
-import StateMachine
+import Core
+import Messages
+import Metadata
 import Testing
+import Wire
 
 struct ScramCredentialTests {
     private typealias Outcome = (user: String, code: ErrorCode, message: String?)

@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 /// An event in a Kafka cluster, derived from the records that it caused in the metadata log.
 enum KafkaEvent {

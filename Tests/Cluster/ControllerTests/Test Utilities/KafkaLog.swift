@@ -1,7 +1,7 @@
-import ApusCore
+import Core
 import Foundation
-import KafkaPrimitives
-import KafkaStoredMessages
+import Messages
+import Wire
 
 /// A metadata log written by Apache Kafka, from a fixture.
 struct KafkaLog {

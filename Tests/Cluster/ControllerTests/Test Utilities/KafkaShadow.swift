@@ -1,10 +1,8 @@
-import ApusCore
-import ClusterMetadata
 import Controller
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaStoredMessages
-import StateMachine
+import Core
+import Messages
+import Metadata
+import Wire
 
 /// Compares a controller with a Kafka log. The controller processes the same events, and continues with Kafka's
 /// records.

@@ -1,7 +1,7 @@
-import ApusCore
-import ClusterMetadata
 import Controller
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 
 /// Invariants of every image and of consecutive images.
 enum PartitionInvariants {

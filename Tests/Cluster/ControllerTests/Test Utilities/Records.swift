@@ -1,5 +1,5 @@
-import ApusCore
-import KafkaStoredMessages
+import Core
+import Messages
 
 /// A change of a partition, as a record.
 func partitionChange(

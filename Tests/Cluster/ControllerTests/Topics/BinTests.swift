@@ -1,12 +1,9 @@
-import ApusCore
-import ClusterMetadata
 import Controller
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaStoredMessages
-import Quotas
-import StateMachine
+import Core
+import Messages
+import Metadata
 import Testing
+import Wire
 
 extension TestController {
     /// Starts a broker of this release, whose file keeps records for `milliseconds`.

@@ -1,8 +1,7 @@
-import ApusCore
-import ClusterMetadata
 import Controller
-import KafkaProtocol
-import StateMachine
+import Core
+import Messages
+import Metadata
 import Testing
 
 /// New partitions while brokers restart, and topics that must not get any.

@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 import Raft
 
 /// A replica that is brought into a role by a sequence of inputs.

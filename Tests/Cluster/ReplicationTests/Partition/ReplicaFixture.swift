@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 import Replication
 
 /// A replica on broker 1 with followers 2 and 3, and short functions for its events.

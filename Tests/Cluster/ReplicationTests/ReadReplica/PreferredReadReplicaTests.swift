@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 import Replication
 import Testing
 

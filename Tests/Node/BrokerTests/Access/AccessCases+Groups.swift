@@ -1,8 +1,8 @@
-import ApusCore
-import Authorization
-import KafkaPrimitives
-import KafkaProtocol
-import Shares
+import Coordination
+import Core
+import Messages
+import Metadata
+import Wire
 
 extension AccessCase {
     private static func group(_ operation: AccessOperation) -> Right {

@@ -1,7 +1,7 @@
-import ApusCore
-import Authorization
-import KafkaPrimitives
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
+import Wire
 
 extension AccessCase {
     private static let write = Right(operation: .write, type: .transactionalID, name: "t")

@@ -1,8 +1,8 @@
-import ApusCore
-import Authorization
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
+import Client
+import Core
+import Messages
+import Metadata
+import Wire
 
 /// A request with the operations that it requires, and the location of the error code in its response.
 struct AccessCase: Sendable, CustomStringConvertible {

@@ -1,8 +1,8 @@
-import ApusCore
-import Authorization
-import KafkaClient
-import KafkaProtocol
-import NodeAssembly
+import Assembly
+import Client
+import Core
+import Messages
+import Metadata
 import Testing
 
 /// A node with an authorizer, an administrator on 127.0.0.1, and an unauthorized client on another host.

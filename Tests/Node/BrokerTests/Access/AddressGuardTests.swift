@@ -1,9 +1,9 @@
-import ApusCore
 import Configuration
-import KafkaPrimitives
-import KafkaProtocol
+import Core
+import Messages
 import Serving
 import Testing
+import Wire
 
 @Suite("Denied addresses on a node")
 struct AddressGuardTests {

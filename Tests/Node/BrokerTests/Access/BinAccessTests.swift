@@ -1,7 +1,6 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import Testing
 
 struct BinAccessTests {

@@ -1,10 +1,8 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 import Testing
+import Wire
 
 @Suite struct ControllerAccessTests {
     private static func describeControllers() -> DescribeClusterRequest {

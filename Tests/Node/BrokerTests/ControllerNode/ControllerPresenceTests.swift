@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import ControllerRole
+import ControllerNode
+import Core
+import Metadata
 import Testing
 
 @Suite("Registration of a controller")

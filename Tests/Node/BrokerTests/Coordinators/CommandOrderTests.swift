@@ -1,12 +1,12 @@
-import ApusCore
-import Groups
-import KafkaProtocol
-import StateMachine
+import Coordination
+import Core
+import Messages
+import Metadata
 import Synchronization
 import Testing
 
-@testable import Coordinators
-@testable import NodeAssembly
+@testable import Assembly
+@testable import Broker
 
 /// Requests with several parts for a coordinator.
 @Suite struct CommandOrderTests {

@@ -1,7 +1,7 @@
-import ApusCore
+import Core
 import Testing
 
-@testable import Coordinators
+@testable import Broker
 
 struct CoordinatorKeyTests {
     @Test(

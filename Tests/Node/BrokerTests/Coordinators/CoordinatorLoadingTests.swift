@@ -1,15 +1,14 @@
-import ApusCore
-import ClusterMetadata
-import FileSystem
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Core
+import Messages
+import Metadata
 import Replicas
 import SimulatedStorage
+import System
 import Testing
+import Wire
 
-@testable import Coordinators
-@testable import NodeAssembly
+@testable import Assembly
+@testable import Broker
 @testable import Serving
 
 /// A broker that reads the log of its groups.

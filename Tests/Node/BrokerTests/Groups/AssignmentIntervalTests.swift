@@ -1,4 +1,4 @@
-import ApusCore
+import Core
 import Testing
 
 @Suite struct AssignmentIntervalTests {

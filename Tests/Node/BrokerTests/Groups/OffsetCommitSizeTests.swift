@@ -1,10 +1,10 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import Testing
+import Wire
 
-@testable import NodeAssembly
+@testable import Assembly
 @testable import Serving
 
 @Suite struct OffsetCommitSizeTests {

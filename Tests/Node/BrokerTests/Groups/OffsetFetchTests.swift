@@ -1,13 +1,12 @@
-import ApusCore
-import ClusterMetadata
-import Groups
-import KafkaPrimitives
-import KafkaProtocol
-import StateMachine
+import Coordination
+import Core
+import Messages
+import Metadata
 import Testing
+import Wire
 
-@testable import Coordinators
-@testable import NodeAssembly
+@testable import Assembly
+@testable import Broker
 @testable import Serving
 
 @Suite struct OffsetFetchTests {

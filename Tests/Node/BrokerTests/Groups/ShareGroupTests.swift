@@ -1,8 +1,8 @@
-import ApusCore
-import Authorization
-import FileSystem
-import KafkaProtocol
+import Core
+import Messages
+import Metadata
 import SimulatedStorage
+import System
 import Testing
 
 /// The APIs of share groups at the group coordinator, with the topic "events" and the group "queue".

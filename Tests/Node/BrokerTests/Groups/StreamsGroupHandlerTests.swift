@@ -1,10 +1,9 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import Groups
-import KafkaClient
-import KafkaProtocol
-import NodeAssembly
+import Assembly
+import Client
+import Coordination
+import Core
+import Messages
+import Metadata
 import Testing
 
 @testable import Serving

@@ -1,5 +1,5 @@
-import ApusCore
 import Broker
+import Core
 import Testing
 
 @Suite("Lifecycle of a broker")

@@ -1,12 +1,10 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaStoredMessages
-import Logins
-import SASL
+import Core
+import Messages
+import Metadata
+import Networking
 import Serving
 import Testing
+import Wire
 
 @Suite("SASL authentication of a client")
 struct ServerLoginTests {

@@ -1,5 +1,5 @@
-import ApusCore
-import KafkaProtocol
+import Core
+import Messages
 import Testing
 
 /// An example for the test of an API: it starts a node in virtual time, sends a request, and checks the response.

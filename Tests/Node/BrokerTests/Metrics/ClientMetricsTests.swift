@@ -1,10 +1,10 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import NodeAssembly
-import Telemetry
+import Assembly
+import Core
+import Messages
+import System
 import TestSupport
 import Testing
+import Wire
 
 /// A node, and a connection that sends requests also if they are not advertised.
 private struct TelemetryNode {

@@ -1,5 +1,5 @@
-import ApusCore
-import Telemetry
+import Core
+import System
 import Testing
 
 @testable import Serving

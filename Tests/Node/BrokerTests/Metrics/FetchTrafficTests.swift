@@ -1,5 +1,5 @@
 import Broker
-import Telemetry
+import System
 import Testing
 
 @Suite("Fetch traffic")

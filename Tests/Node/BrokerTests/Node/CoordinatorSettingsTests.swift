@@ -1,7 +1,7 @@
-import ApusCore
-import ClusterMetadata
-import KafkaProtocol
-import NodeAssembly
+import Assembly
+import Core
+import Messages
+import Metadata
 import Testing
 
 @testable import Serving

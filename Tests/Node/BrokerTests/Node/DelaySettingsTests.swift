@@ -1,13 +1,12 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Core
+import Messages
 import Raft
 import Testing
+import Wire
 
+@testable import Assembly
 @testable import Broker
-@testable import ControllerRole
-@testable import NodeAssembly
+@testable import ControllerNode
 @testable import Replicas
 
 /// Settings that make requests wait.

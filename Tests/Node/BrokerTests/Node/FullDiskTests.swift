@@ -1,10 +1,10 @@
-import ApusCore
-import ClusterMetadata
-import FileSystem
-import KafkaProtocol
-import LogStorage
-import NodeAssembly
+import Assembly
+import Core
+import Log
+import Messages
+import Metadata
 import SimulatedStorage
+import System
 import Testing
 
 @testable import Serving

@@ -1,10 +1,9 @@
-import ApusCore
 import Configuration
-import FileSystem
-import KafkaStoredMessages
-import LogStorage
+import Core
+import Log
+import Messages
 import Serving
-import StorageFormat
+import System
 import Testing
 
 /// Files with valid checksums whose records contradict each other.

@@ -1,10 +1,9 @@
-import EventLoop
 import Glibc
-import Telemetry
+import System
 import TestSupport
 import Testing
 
-@testable import NodeAssembly
+@testable import Assembly
 
 struct LogThreadTests {
     @Test("A crash waits for the log lines, and then reaches the previous signal handler")

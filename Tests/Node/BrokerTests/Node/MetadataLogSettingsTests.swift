@@ -1,9 +1,9 @@
-import ApusCore
-import NodeAssembly
+import Assembly
+import Core
 import SimulatedStorage
 import Testing
 
-@testable import ControllerRole
+@testable import ControllerNode
 
 /// Settings of the metadata log.
 @Suite struct MetadataLogSettingsTests {

@@ -1,8 +1,8 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import NodeAssembly
+import Assembly
+import Core
+import Messages
 import Testing
+import Wire
 
 /// Settings that limit connections and requests.
 @Suite struct RequestSettingsTests {

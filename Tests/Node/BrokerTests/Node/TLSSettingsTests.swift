@@ -1,9 +1,8 @@
 import Configuration
 import Networking
-import SecurityConfigs
 import Testing
 
-@testable import Logins
+@testable import Serving
 
 /// The `ssl.*` settings reach the TLS configuration, whose effect on handshakes `TLSTests` checks.
 @Suite struct TLSSettingsTests {

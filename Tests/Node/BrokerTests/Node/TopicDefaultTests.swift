@@ -1,11 +1,10 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import NodeAssembly
+import Assembly
+import Core
+import Messages
 import Replicas
 import SimulatedStorage
 import Testing
+import Wire
 
 /// Broker settings that are the defaults of topics have their effect on existing topics when they are changed at runtime.
 @Suite struct TopicDefaultTests {

@@ -1,23 +1,21 @@
-import ApusCore
-import ClusterMetadata
+import Client
 import Configuration
-import EventLoop
-import FileSystem
+import Core
 import Glibc
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import LogStorage
+import Log
+import Messages
+import Metadata
 import Networking
 import Raft
 import Replicas
 import Serving
 import SimulatedStorage
+import System
 import Testing
+import Wire
 
-@testable import ControllerRole
-@testable import NodeAssembly
+@testable import Assembly
+@testable import ControllerNode
 
 @Suite struct VirtualNodeTests {
     /// Produces values and records their results.

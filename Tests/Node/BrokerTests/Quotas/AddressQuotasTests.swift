@@ -1,6 +1,6 @@
-import ApusCore
-import ClusterMetadata
-import Logins
+import Core
+import Metadata
+import Serving
 import Testing
 
 @Suite struct AddressQuotasTests {

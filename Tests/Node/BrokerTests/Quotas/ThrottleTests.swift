@@ -1,7 +1,7 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
+import Core
+import Messages
 import Testing
+import Wire
 
 /// Quotas of a simulated node.
 @Suite struct ThrottleTests {

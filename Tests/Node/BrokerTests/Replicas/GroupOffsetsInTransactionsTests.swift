@@ -1,14 +1,13 @@
-import ApusCore
-import FileSystem
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Metadata
 import Replication
 import SimulatedStorage
-import StateMachine
+import System
 import Testing
+import Wire
 
-@testable import Coordinators
+@testable import Broker
 @testable import Replicas
 
 private final class IgnoredEffects: ReplicaEffectHandler {

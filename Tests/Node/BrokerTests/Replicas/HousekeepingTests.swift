@@ -1,5 +1,5 @@
-import ApusCore
-import NodeAssembly
+import Assembly
+import Core
 import Testing
 
 @testable import Replicas

@@ -1,8 +1,8 @@
-import ApusCore
-import FileSystem
-import NodeAssembly
+import Assembly
+import Core
 import SimulatedStorage
 import Synchronization
+import System
 import TestSupport
 import Testing
 

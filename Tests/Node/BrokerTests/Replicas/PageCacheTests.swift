@@ -1,10 +1,10 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import NodeAssembly
+import Assembly
+import Core
+import Messages
 import SimulatedStorage
-import Telemetry
+import System
 import Testing
+import Wire
 
 /// The simulated disk is the witness. A batch has about 1,000 bytes, and a segment ten of them.
 @Suite("The page cache of a broker")

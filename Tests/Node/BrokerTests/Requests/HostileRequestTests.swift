@@ -1,11 +1,11 @@
-import ApusCore
+import Assembly
+import Core
 import Foundation
 import Fuzz
-import KafkaPrimitives
-import KafkaProtocol
-import NodeAssembly
+import Messages
 import TestSupport
 import Testing
+import Wire
 
 @Suite("Invalid requests")
 struct HostileRequestTests {

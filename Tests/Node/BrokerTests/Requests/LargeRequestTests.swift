@@ -1,9 +1,8 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import NodeAssembly
+import Assembly
+import Core
+import Messages
 import Testing
+import Wire
 
 /// A loop serves many clients: none of them waits for the work of another one's request.
 @Suite("Large requests")

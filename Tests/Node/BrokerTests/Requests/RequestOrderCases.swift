@@ -1,7 +1,6 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Core
+import Messages
+import Wire
 
 func made<Value>(_ value: Value, _ change: (inout Value) -> Void) -> Value {
     var value = value

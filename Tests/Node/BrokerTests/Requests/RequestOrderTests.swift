@@ -1,9 +1,8 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Core
+import Messages
 import TestSupport
 import Testing
+import Wire
 
 /// A node with coordinators, and one connection to it.
 private struct OrderedNode {

@@ -1,8 +1,7 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Core
+import Messages
 import Testing
+import Wire
 
 /// Batches that take long to decompress or to compress do not delay the other clients of a loop.
 @Suite struct SlowBatchTests {

@@ -1,12 +1,11 @@
-import ApusCore
-import EventLoop
-import FileSystem
-import KafkaPrimitives
+import Core
 import Networking
 import Replicas
 import Replication
 import SimulatedStorage
+import System
 import Testing
+import Wire
 
 @testable import Broker
 

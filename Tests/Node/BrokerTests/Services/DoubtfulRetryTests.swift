@@ -1,6 +1,6 @@
-import ApusCore
-import KafkaRecords
+import Core
 import Testing
+import Wire
 
 @testable import Broker
 

@@ -1,10 +1,10 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import NodeAssembly
+import Assembly
+import Core
+import Messages
+import Metadata
 import Serving
 import Testing
+import Wire
 
 /// Two topics get different disks. The slow disk is the disk of the first topic in a fetch.
 @Suite("A fetch from a slow disk")

@@ -1,15 +1,13 @@
-import ApusCore
-import Authorization
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
+import Coordination
+import Core
+import Messages
+import Metadata
 import Serving
-import Shares
 import Testing
+import Wire
 
+@testable import Assembly
 @testable import Broker
-@testable import NodeAssembly
 
 extension TestNode {
     fileprivate func setShareLevel(_ level: Int16) throws -> ErrorCode {

@@ -1,13 +1,12 @@
-import ApusCore
-import ClusterMetadata
-import FileSystem
-import KafkaProtocol
-import NodeAssembly
+import Assembly
+import Coordination
+import Core
+import Messages
+import Metadata
 import Serving
-import Shares
 import SimulatedStorage
 import Synchronization
-import Telemetry
+import System
 import Testing
 
 /// The brokers keep records for 10 s, and each record has a segment of its own.

@@ -1,11 +1,11 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import NodeAssembly
+import Assembly
+import Coordination
+import Core
+import Messages
+import Metadata
 import Serving
-import Shares
 import Testing
+import Wire
 
 @Suite struct ShareBacklogTests {
     /// A member of a queue in which each record has a segment of its own.

@@ -1,14 +1,14 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
+import Coordination
+import Core
+import Messages
+import Metadata
 import Networking
 import Serving
-import Shares
 import Testing
+import Wire
 
+@testable import Assembly
 @testable import Broker
-@testable import NodeAssembly
 
 @Suite struct ShareFetchTests {
     @Test("A response has only the batches from the first acquired offset to the last, and both APIs count one epoch")

@@ -1,12 +1,11 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import NodeAssembly
+import Assembly
+import Coordination
+import Core
+import Messages
+import Metadata
 import Serving
-import Shares
 import Testing
+import Wire
 
 /// A share session of the group `queue` on a connection of its own.
 final class ShareTestMember {

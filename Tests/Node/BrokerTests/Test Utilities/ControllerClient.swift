@@ -1,9 +1,8 @@
-import ApusCore
-import EventLoop
-import KafkaPrimitives
-import KafkaProtocol
+import Core
+import Messages
 import Networking
-import RequestChannels
+import System
+import Wire
 
 /// A client of the controller listener of a `TestNode`, with any address.
 final class ControllerClient: RequestChannelObserver, @unchecked Sendable {

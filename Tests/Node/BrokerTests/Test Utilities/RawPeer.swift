@@ -1,9 +1,9 @@
-import ApusCore
 import CSystem
+import Core
 import Glibc
-import KafkaPrimitives
-import KafkaProtocol
+import Messages
 import Networking
+import Wire
 
 /// A client of a `TestNode` that can send arbitrary bytes.
 final class RawPeer {

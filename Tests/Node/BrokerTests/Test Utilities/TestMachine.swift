@@ -1,6 +1,6 @@
-import ApusCore
-import EventLoop
+import Core
 import Networking
+import System
 
 /// A simulated machine without faults. Loops run shortly after they are woken up; the order depends on the seed.
 final class TestMachine: VirtualHost, @unchecked Sendable {

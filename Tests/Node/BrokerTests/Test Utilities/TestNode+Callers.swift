@@ -1,9 +1,9 @@
-import ApusCore
-import Authorization
-import EventLoop
-import KafkaClient
-import KafkaProtocol
+import Client
+import Core
+import Messages
+import Metadata
 import Networking
+import System
 
 /// Clients of a `TestNode` with different addresses. Simulated connections have no authentication, so ACLs distinguish
 /// clients by address.

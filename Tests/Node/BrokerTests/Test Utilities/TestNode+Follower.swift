@@ -1,10 +1,10 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import NodeAssembly
+import Assembly
+import Core
+import Messages
+import Metadata
 import Serving
 import Testing
+import Wire
 
 extension TestNode {
     /// Broker 2 stays fenced, and so outside of the ISR.

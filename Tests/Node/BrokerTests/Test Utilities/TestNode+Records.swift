@@ -1,12 +1,11 @@
-import ApusCore
-import EventLoop
-import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import NodeAssembly
+import Assembly
+import Client
+import Core
+import Messages
 import Replicas
+import System
 import Testing
+import Wire
 
 /// Ignores all events, because the tests read the log.
 private final class Deliveries: ProducerHandler, @unchecked Sendable {

@@ -1,14 +1,13 @@
-import ApusCore
+import Assembly
+import Client
 import Configuration
-import EventLoop
-import KafkaClient
-import KafkaProtocol
+import Core
+import Log
+import Messages
 import Networking
-import NodeAssembly
 import Serving
 import SimulatedStorage
-import StorageFormat
-import Telemetry
+import System
 
 /// A simulated cluster with one node and a client.
 final class TestNode: @unchecked Sendable {

@@ -1,7 +1,7 @@
 import CSystem
-import EventLoop
 import Glibc
 import Networking
+import System
 
 /// Connections in memory without losses and delays.
 final class TestStreams: VirtualNetwork, @unchecked Sendable {

@@ -1,10 +1,10 @@
-import ApusCore
-import KafkaProtocol
-import StateMachine
+import Coordination
+import Core
+import Messages
+import Metadata
 import Testing
-import Transactions
 
-@testable import Coordinators
+@testable import Broker
 
 @Suite("Additions of partitions to transactions")
 struct AdditionBatchTests {

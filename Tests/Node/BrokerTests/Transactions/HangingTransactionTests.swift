@@ -1,12 +1,11 @@
-import ApusCore
-import ClusterMetadata
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import NodeAssembly
+import Assembly
+import Coordination
+import Core
+import Messages
+import Metadata
 import Serving
-import Shares
 import Testing
+import Wire
 
 /// Transactions whose records are older than any transaction may be.
 @Suite struct HangingTransactionTests {

@@ -1,9 +1,8 @@
-import ApusCore
-import KafkaPrimitives
-import KafkaProtocol
-import KafkaRecords
-import NodeAssembly
+import Assembly
+import Core
+import Messages
 import Testing
+import Wire
 
 /// Producers that send a batch again.
 @Suite struct ProducerRetryTests {

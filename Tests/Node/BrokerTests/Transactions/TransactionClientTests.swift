@@ -1,8 +1,8 @@
-import ApusCore
+import Coordination
+import Core
 import Testing
-import Transactions
 
-@testable import Coordinators
+@testable import Broker
 
 /// The response to a client if the coordinator rejects its first records in a partition.
 @Suite("Errors of the transaction coordinator for clients")

@@ -1,7 +1,7 @@
-import ApusCore
 import Broker
-import ClusterMetadata
-import KafkaStoredMessages
+import Core
+import Messages
+import Metadata
 import Testing
 
 @Suite("Partitions that would fall below min.insync.replicas without one zone")

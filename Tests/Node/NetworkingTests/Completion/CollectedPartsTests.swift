@@ -1,6 +1,6 @@
-import ApusCore
-import EventLoop
+import Core
 import Networking
+import System
 import Testing
 
 @Suite("The results of several calls")

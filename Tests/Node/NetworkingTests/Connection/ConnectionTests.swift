@@ -1,10 +1,10 @@
-import ApusCore
-import EventLoop
+import Core
 import Glibc
-import KafkaPrimitives
 import Networking
 import Synchronization
+import System
 import Testing
+import Wire
 
 @Suite("Connection")
 struct ConnectionTests {

@@ -1,6 +1,6 @@
-import EventLoop
-import KafkaPrimitives
+import System
 import Testing
+import Wire
 
 @testable import Networking
 

@@ -1,7 +1,7 @@
-import ApusCore
-import EventLoop
+import Core
 import Networking
 import Synchronization
+import System
 import Testing
 
 /// An HTTP server in virtual time whose handler is the test.

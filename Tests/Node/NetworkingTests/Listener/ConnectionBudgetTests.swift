@@ -1,6 +1,6 @@
-import ApusCore
+import Core
+import Metadata
 import Networking
-import Quotas
 import Serving
 import Testing
 

@@ -1,9 +1,9 @@
-import ApusCore
-import EventLoop
+import Core
+import Metadata
 import Networking
-import Quotas
 import Serving
 import Synchronization
+import System
 import Testing
 
 @Suite("Listener")

@@ -1,7 +1,7 @@
-import ApusCore
-import EventLoop
-import KafkaPrimitives
+import Core
+import System
 import Testing
+import Wire
 
 @testable import Networking
 

@@ -1,7 +1,7 @@
-import ApusCore
-import KafkaPrimitives
+import Core
 import Networking
 import Testing
+import Wire
 
 @Suite("Reconnecting connection")
 struct ReconnectingConnectionTests {

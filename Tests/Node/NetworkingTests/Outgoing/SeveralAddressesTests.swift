@@ -1,8 +1,8 @@
-import ApusCore
-import EventLoop
-import KafkaPrimitives
+import Core
 import Networking
+import System
 import Testing
+import Wire
 
 @Suite("Host names with several addresses")
 struct SeveralAddressesTests {

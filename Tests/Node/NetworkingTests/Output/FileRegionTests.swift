@@ -1,9 +1,9 @@
-import ApusCore
-import EventLoop
-import KafkaPrimitives
+import Core
 import Networking
 import Synchronization
+import System
 import Testing
+import Wire
 
 @Suite("File regions in responses")
 struct FileRegionTests {

@@ -1,6 +1,6 @@
-import ApusCore
-import KafkaPrimitives
+import Core
 import Testing
+import Wire
 
 @testable import Networking
 

@@ -1,7 +1,7 @@
-import ApusCore
-import KafkaPrimitives
+import Core
 import Networking
 import Testing
+import Wire
 
 @Suite("Output queue")
 struct OutputQueueTests {

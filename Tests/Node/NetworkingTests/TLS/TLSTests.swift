@@ -1,9 +1,9 @@
-import ApusCore
-import KafkaPrimitives
+import Core
 import Networking
 import Synchronization
 import TestSupport
 import Testing
+import Wire
 
 @Suite("TLS")
 struct TLSTests {

@@ -1,8 +1,8 @@
-import ApusCore
-import EventLoop
-import KafkaPrimitives
+import Core
 import Networking
 import Synchronization
+import System
+import Wire
 
 /// The events of a handler in order.
 final class Journal: Sendable {

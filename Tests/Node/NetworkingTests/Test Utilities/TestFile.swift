@@ -1,5 +1,5 @@
 import Foundation
-import KafkaPrimitives
+import Wire
 
 /// A file whose bytes depend on their position. It is deleted with this object.
 final class TestFile: RegionFile {

@@ -1,5 +1,5 @@
-import EventLoop
 import Networking
+import System
 
 /// A network with its own loops, which are stopped at the end of the test.
 final class TestNetwork: Sendable {

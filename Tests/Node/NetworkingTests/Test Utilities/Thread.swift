@@ -1,4 +1,4 @@
-import EventLoop
+import System
 
 /// Runs a closure on a new thread.
 final class Thread {

@@ -1,8 +1,8 @@
-import ApusCore
 import CSystem
-import EventLoop
+import Core
 import Glibc
 import Networking
+import System
 
 /// A simulated machine with one loop. The test controls the other end of its connections.
 final class VirtualMachine: VirtualHost, VirtualNetwork, @unchecked Sendable {

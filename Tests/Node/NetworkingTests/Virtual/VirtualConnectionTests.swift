@@ -1,12 +1,12 @@
-import ApusCore
-import EventLoop
+import Core
 import Glibc
-import KafkaPrimitives
+import Metadata
 import Networking
-import Quotas
 import Serving
 import Synchronization
+import System
 import Testing
+import Wire
 
 @Suite struct VirtualConnectionTests {
     private let machine = VirtualMachine()

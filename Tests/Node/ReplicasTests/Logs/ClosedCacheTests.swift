@@ -1,5 +1,5 @@
-import ApusCore
-import LogStorage
+import Core
+import Log
 import Testing
 
 @testable import Replicas

@@ -1,12 +1,11 @@
-import ApusCore
-import ClusterMetadata
-import FileSystem
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Metadata
 import Replication
 import SimulatedStorage
-import Telemetry
+import System
 import Testing
+import Wire
 
 @testable import Replicas
 

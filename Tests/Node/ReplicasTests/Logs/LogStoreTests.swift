@@ -1,11 +1,10 @@
-import ApusCore
-import FileSystem
-import KafkaRecords
-import LogStorage
+import Core
+import Log
 import Replication
 import SimulatedStorage
-import Telemetry
+import System
 import Testing
+import Wire
 
 @testable import Replicas
 

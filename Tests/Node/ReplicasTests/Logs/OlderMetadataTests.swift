@@ -1,13 +1,12 @@
-import ApusCore
-import ClusterMetadata
-import FileSystem
-import KafkaPrimitives
-import KafkaStoredMessages
-import LogStorage
+import Core
+import Log
+import Messages
+import Metadata
 import SimulatedStorage
 import Synchronization
-import Telemetry
+import System
 import Testing
+import Wire
 
 @testable import Replicas
 

@@ -1,6 +1,6 @@
-import EventLoop
 import Replicas
 import Synchronization
+import System
 import Testing
 
 @Suite("Work in turn")

@@ -1,17 +1,15 @@
-import ApusCore
-import ClusterMetadata
-import FileSystem
+import Core
 import Glibc
-import KafkaPrimitives
-import KafkaRecords
-import KafkaStoredMessages
-import LogStorage
+import Log
+import Messages
+import Metadata
 import Replication
 import SimulatedStorage
 import Synchronization
-import Telemetry
+import System
 import TestSupport
 import Testing
+import Wire
 
 @testable import Replicas
 

@@ -1,13 +1,12 @@
-import ApusCore
-import FileSystem
-import KafkaPrimitives
-import KafkaRecords
+import Core
 import Replication
 import SimulatedStorage
 import Synchronization
+import System
 import Testing
+import Wire
 
-@testable import LogStorage
+@testable import Log
 @testable import Replicas
 
 @Suite("A follower's truncation")

@@ -1,12 +1,11 @@
-import ApusCore
-import FileSystem
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
+import Core
+import Log
 import Replicas
 import Replication
 import SimulatedStorage
+import System
 import Testing
+import Wire
 
 @Suite("Which reads of a file are checked")
 struct FreshRecordsTests {

@@ -1,13 +1,11 @@
-import ApusCore
-import EventLoop
-import FileSystem
+import Core
 import Glibc
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
+import Log
 import SimulatedStorage
 import Synchronization
+import System
 import Testing
+import Wire
 
 @testable import Replicas
 

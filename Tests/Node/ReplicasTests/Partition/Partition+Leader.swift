@@ -1,9 +1,9 @@
-import ApusCore
-import FileSystem
-import KafkaRecords
-import LogStorage
+import Core
+import Log
 import Replicas
 import Replication
+import System
+import Wire
 
 extension Partition {
     /// An empty partition whose leader is broker 1. No follower has fetched yet.

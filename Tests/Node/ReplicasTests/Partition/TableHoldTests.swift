@@ -1,13 +1,12 @@
-import ApusCore
-import ClusterMetadata
-import FileSystem
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
+import Core
+import Log
+import Metadata
 import Replicas
 import Replication
 import SimulatedStorage
+import System
 import Testing
+import Wire
 
 struct TableHoldTests {
     private let start = Instant(nanoseconds: 0)

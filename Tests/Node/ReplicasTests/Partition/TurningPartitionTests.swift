@@ -1,13 +1,12 @@
-import ApusCore
-import ClusterMetadata
-import FileSystem
+import Core
 import Glibc
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
+import Log
+import Metadata
 import Replication
 import SimulatedStorage
+import System
 import Testing
+import Wire
 
 @testable import Replicas
 

@@ -1,13 +1,12 @@
-import ApusCore
-import FileSystem
+import Core
 import Glibc
-import KafkaPrimitives
-import KafkaRecords
-import LogStorage
+import Log
 import Replication
 import SimulatedStorage
 import Synchronization
+import System
 import Testing
+import Wire
 
 @testable import Replicas
 

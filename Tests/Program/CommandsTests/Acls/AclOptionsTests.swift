@@ -1,6 +1,6 @@
-import Authorization
-import CommandLineArguments
 import Commands
+import Configuration
+import Metadata
 import Testing
 
 @Suite("ACLs that apus acls remove removes")

@@ -1,5 +1,5 @@
-import CommandLineArguments
 import Commands
+import Configuration
 import Testing
 
 @Suite("A config on the command line")

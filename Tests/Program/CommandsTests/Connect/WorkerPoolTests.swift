@@ -1,5 +1,5 @@
-import ApusCore
 import Commands
+import Core
 import Testing
 
 @Suite("The workers of a Connect cluster")

@@ -1,10 +1,10 @@
-import ApusCore
 import Commands
-import Lag
+import Core
+import Metadata
 import Testing
 
-@testable import KafkaAdmin
-@testable import KafkaClient
+@testable import Administration
+@testable import Client
 
 @Suite("Output of apus groups")
 struct GroupCommandTests {

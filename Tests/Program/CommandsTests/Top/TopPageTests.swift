@@ -1,7 +1,7 @@
-import ApusCore
+import Administration
+import Client
 import Commands
-import KafkaAdmin
-import KafkaClient
+import Core
 import Testing
 
 @Suite("The page of apus top")

@@ -1,7 +1,7 @@
-import ApusCore
 import CSystem
-import EventLoop
+import Core
 import Glibc
+import System
 
 /// Connects to the first address of a list that responds. Only on the loop. `completion` is called once, but not within
 /// `begin` or after `cancel`.

@@ -6,6 +6,6 @@ protocol ConnectingAttempt: AnyObject {
 
 /// A new connection without an owner.
 struct Connected {
-    var wire: Wire
+    var wire: StreamEnd
     var peer: SocketAddress
 }

@@ -1,6 +1,5 @@
-package import ApusCore
-package import KafkaPrimitives
-package import SASL
+package import Core
+import Wire
 
 /// The destination and settings of an outgoing connection.
 package struct OutgoingConfiguration: Sendable {

@@ -1,7 +1,7 @@
-import ApusCore
 import CSystem
-package import EventLoop
-package import KafkaPrimitives
+import Core
+package import System
+package import Wire
 
 /// An outgoing connection that sends and receives frames. The caller interprets them and limits the number in flight.
 ///

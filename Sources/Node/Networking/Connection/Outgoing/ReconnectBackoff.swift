@@ -1,4 +1,4 @@
-package import ApusCore
+package import Core
 
 /// The delay before the next connection attempt. It doubles after each failure up to a maximum. Random jitter of 20%
 /// prevents many clients from reconnecting at the same time. No side effects.

@@ -1,6 +1,6 @@
-import ApusCore
-package import EventLoop
-package import KafkaPrimitives
+package import Core
+package import System
+import Wire
 
 /// Maintains a connection to an address. If it is lost or cannot be opened, the next attempt follows after a delay.
 ///

@@ -1,4 +1,4 @@
-import EventLoop
+import System
 
 /// Connects in a simulated network. Only on the loop. `completion` is called once, but not within `begin` or after
 /// `cancel`.

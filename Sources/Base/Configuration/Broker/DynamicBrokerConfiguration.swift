@@ -1,0 +1,77 @@
+package import Core
+
+/// Broker configs that can be changed at runtime (KIP-226). `TopicConfiguration` has the defaults of topic configs, and
+/// TLS configs are read with `BrokerConfiguration.value`.
+package struct DynamicBrokerConfiguration: Hashable, Sendable {
+    /// `num.replica.fetchers`: connections to each leader.
+    package var fetcherCount: Int
+    /// `num.recovery.threads.per.data.dir`
+    package var recoveryThreadsPerDirectory: Int
+    /// `producer.id.expiration.ms`: how long the state of an inactive producer is kept.
+    package var producerExpiration: Interval
+    /// `apus.producers.per.partition.max`
+    package var producersPerPartitionMax: Int
+    /// `apus.producers.per.broker.max`
+    package var producersPerBrokerMax: Int
+    /// `apus.log.cache.hot.bytes`; like the next two, -1 for a share of the memory.
+    package var hotCacheBytes: Int
+    /// `apus.log.cache.cold.bytes`
+    package var coldCacheBytes: Int
+    /// `apus.log.cache.tail.bytes`
+    package var tailCacheBytes: Int
+    /// `cordoned.log.dirs`: entries of `log.dirs` that get no new replicas; `*` means all.
+    package var cordonedDirectories: [String]
+    /// `leader.replication.throttled.rate` in bytes per second; nil for no limit.
+    package var leaderThrottledRate: Int64?
+    /// `follower.replication.throttled.rate` in bytes per second; nil for no limit.
+    package var followerThrottledRate: Int64?
+    /// `remote.fetch.max.wait.ms`
+    package var remoteFetchWaitMax: Interval
+    /// `remote.log.manager.fetch.max.bytes.per.second`; nil for no limit.
+    package var remoteFetchRate: Int64?
+    /// `errors.deadletterqueue.topic.name.prefix`
+    package var deadLetterPrefix: String
+    /// `errors.deadletterqueue.auto.create.topics.enable`
+    package var createsDeadLetterTopics: Bool
+
+    /// Reads the configs from `layers`. Invalid dynamic values are replaced by the default, because another version may
+    /// have accepted them.
+    package init(_ layers: ConfigLayers) {
+        self.fetcherCount = Self.int("num.replica.fetchers", layers)
+        self.recoveryThreadsPerDirectory = Self.int("num.recovery.threads.per.data.dir", layers)
+        self.producerExpiration = .milliseconds(Int64(Self.int("producer.id.expiration.ms", layers)))
+        self.producersPerPartitionMax = Self.int("apus.producers.per.partition.max", layers)
+        self.producersPerBrokerMax = Self.int("apus.producers.per.broker.max", layers)
+        self.hotCacheBytes = Self.int("apus.log.cache.hot.bytes", layers)
+        self.coldCacheBytes = Self.int("apus.log.cache.cold.bytes", layers)
+        self.tailCacheBytes = Self.int("apus.log.cache.tail.bytes", layers)
+        self.cordonedDirectories = []
+        if case .list(let directories) = Self.value("cordoned.log.dirs", layers) {
+            self.cordonedDirectories = directories
+        }
+        self.leaderThrottledRate = Self.rate("leader.replication.throttled.rate", layers)
+        self.followerThrottledRate = Self.rate("follower.replication.throttled.rate", layers)
+        self.remoteFetchWaitMax = .milliseconds(Int64(Self.int("remote.fetch.max.wait.ms", layers)))
+        self.remoteFetchRate = Self.rate("remote.log.manager.fetch.max.bytes.per.second", layers)
+        self.deadLetterPrefix = Self.value("errors.deadletterqueue.topic.name.prefix", layers).text ?? ""
+        self.createsDeadLetterTopics =
+            Self.value("errors.deadletterqueue.auto.create.topics.enable", layers) == .boolean(true)
+    }
+
+    private static func rate(_ name: String, _ layers: ConfigLayers) -> Int64? {
+        guard case .integer(let rate) = Self.value(name, layers), rate < .max else { return nil }
+        return rate
+    }
+
+    private static func int(_ name: String, _ layers: ConfigLayers) -> Int {
+        guard case .integer(let number) = Self.value(name, layers) else {
+            preconditionFailure("\(name) is an integer with a default")
+        }
+        return Int(number)
+    }
+
+    private static func value(_ name: String, _ layers: ConfigLayers) -> ConfigValue {
+        let table = ConfigTable.broker[name] == nil ? ConfigTable.dynamicBroker : ConfigTable.broker
+        return table.value(of: name) { layers.text($0) }
+    }
+}

@@ -1,0 +1,54 @@
+package import Core
+
+/// The address of a listener with its name and security protocol.
+package struct ListenerEndpoint: Hashable, Sendable, CustomStringConvertible {
+    /// In upper case, as Kafka normalizes it.
+    package var name: String
+    /// Empty for all interfaces. IPv6 addresses have no brackets.
+    package var host: String
+    /// 0 for a port that the system chooses.
+    package var port: UInt16
+    package var securityProtocol: SecurityProtocol
+
+    package init(name: String, host: String, port: UInt16, securityProtocol: SecurityProtocol) {
+        self.name = name
+        self.host = host
+        self.port = port
+        self.securityProtocol = securityProtocol
+    }
+
+    /// The prefix of configs for this listener: `listener.name.internal.`.
+    package var configPrefix: String { "listener.name.\(self.name.lowercased())." }
+
+    /// Whether the host stands for all interfaces, so that other nodes cannot connect to it.
+    package var isOnAllInterfaces: Bool { ["", "0.0.0.0", "::"].contains(self.host) }
+
+    package var description: String { "\(self.name)://\(self.host.bracketedIfIPv6):\(self.port)" }
+
+    /// Parses `NAME://host:port`. The caller sets the security protocol. Returns nil for anything else.
+    init?(_ text: String) {
+        guard let separator = Self.index(of: "://", in: text), separator != text.startIndex else { return nil }
+        let name = text[..<separator]
+        let rest = text[text.index(separator, offsetBy: 3)...]
+        guard let colon = rest.lastIndex(of: ":"), let port = UInt16(rest[rest.index(after: colon)...]) else {
+            return nil
+        }
+        var host = rest[..<colon]
+        if host.hasPrefix("["), host.hasSuffix("]") {
+            host = host.dropFirst().dropLast()
+        } else if host.contains(":") {
+            return nil
+        }
+        guard host.isEmpty || HostPort("[\(host)]:\(port)") != nil else { return nil }
+        self.init(name: name.uppercased(), host: String(host), port: port, securityProtocol: .plaintext)
+    }
+
+    private static func index(of pattern: String, in text: String) -> String.Index? {
+        var start = text.startIndex
+        while start < text.endIndex {
+            if text[start...].hasPrefix(pattern) { return start }
+            start = text.index(after: start)
+        }
+        return nil
+    }
+}

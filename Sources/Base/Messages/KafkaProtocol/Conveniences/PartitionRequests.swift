@@ -1,0 +1,62 @@
+package import Core
+
+extension FetchRequest {
+    /// The latest version with topic names.
+    package static let newestByName: Int16 = 12
+
+    /// A fetch of one partition that does not wait.
+    package init(_ partition: TopicPartition, id: TopicID = .zero, from offset: Offset, bytesMax: Int) {
+        self.init()
+        self.add(partition, id: id, from: offset, leaderEpoch: .unknown, bytesMax: bytesMax)
+    }
+
+    /// Asks for another partition. Add the partitions of a topic one after the other.
+    package mutating func add(
+        _ name: TopicPartition, id: TopicID, from offset: Offset, leaderEpoch: LeaderEpoch, bytesMax: Int
+    ) {
+        var entry = FetchPartition()
+        entry.partition = name.partition
+        entry.currentLeaderEpoch = leaderEpoch
+        entry.fetchOffset = offset
+        entry.partitionMaxBytes = Int32(clamping: bytesMax)
+        if self.topics.last?.topic != name.topic {
+            var topic = FetchTopic()
+            topic.topic = name.topic
+            topic.topicId = id
+            self.topics.append(topic)
+        }
+        self.topics[self.topics.count - 1].partitions.append(entry)
+    }
+}
+
+extension ListOffsetsRequest {
+    /// Asks for another partition. Add the partitions of a topic one after the other.
+    ///
+    /// - Parameter time: also -2 for the first offset, or -1 for the end.
+    package mutating func add(_ name: TopicPartition, at time: Timestamp, leaderEpoch: LeaderEpoch = .unknown) {
+        var entry = ListOffsetsPartition()
+        entry.partitionIndex = name.partition
+        entry.currentLeaderEpoch = leaderEpoch
+        entry.timestamp = time
+        if self.topics.last?.name != name.topic {
+            var topic = ListOffsetsTopic()
+            topic.name = name.topic
+            self.topics.append(topic)
+        }
+        self.topics[self.topics.count - 1].partitions.append(entry)
+    }
+}
+
+extension ListOffsetsResponse {
+    /// Partitions with an error or without an offset are left out.
+    package var offsets: [TopicPartition: Offset] {
+        var offsets: [TopicPartition: Offset] = [:]
+        for topic in self.topics {
+            for entry in topic.partitions where entry.errorCode == .noError {
+                let offset = entry.oldStyleOffsets.first ?? entry.offset
+                if offset >= 0 { offsets[TopicPartition(topic: topic.name, partition: entry.partitionIndex)] = offset }
+            }
+        }
+        return offsets
+    }
+}

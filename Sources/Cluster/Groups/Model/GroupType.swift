@@ -1,9 +1,0 @@
-import ApusCore
-
-/// The group types, as returned by ListGroups version 5 and later.
-package enum GroupType: String, Sendable {
-    case classic
-    case consumer
-    case share
-    case streams
-}

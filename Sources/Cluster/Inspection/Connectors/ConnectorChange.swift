@@ -1,0 +1,68 @@
+package import Core
+
+/// The config that results from a request whose sender has not seen the stored secrets.
+package struct ConnectorChange: Sendable {
+    /// It lacks the secrets that must be given again.
+    package private(set) var config: ConnectorConfig
+    /// The keys that are added, changed or removed, in order.
+    package private(set) var changed: [String] = []
+    /// Why the change is refused, by key.
+    package var problems: [String: String] = [:]
+
+    /// Names the consumer group of a sink.
+    package static let groupKey = "consumer.override.group.id"
+
+    /// - Parameters:
+    ///   - requested: null keeps a stored value. In a patch, it removes a value that is not secret.
+    ///   - stored: nil for a new connector.
+    ///   - group: the consumer group of a new sink that names none.
+    package init(_ requested: ConnectorConfig, isPatch: Bool, stored: ConnectorSecrets?, group: String?) {
+        let old: ConnectorConfig = stored?.config ?? [:]
+        let hidden: Set<String> = stored?.hidden ?? []
+        var config: ConnectorConfig = isPatch ? old : [:]
+        var problems: [String: String] = [:]
+        for (key, value) in requested {
+            if value != .null {
+                config[key] = value
+            } else if isPatch, !hidden.contains(key) {
+                config.removeValue(forKey: key)
+            } else {
+                config[key] = old[key]
+                if old[key] == nil { problems[key] = "has no stored value to keep; give a value, or leave it out" }
+            }
+        }
+        // An existing sink keeps its group, because another group would read its topics again.
+        let isNewSink = stored == nil && (config["topics"] != nil || config["topics.regex"] != nil)
+        if let group, config[Self.groupKey] == nil, isNewSink { config[Self.groupKey] = JSONValue.string(group) }
+        if config[Self.groupKey] == nil { config[Self.groupKey] = old[Self.groupKey] }
+        let changed = Set(config.keys).union(old.keys).sorted().filter { key in
+            config[key].map { ExactText($0.text) } != old[key].map { ExactText($0.text) }
+        }
+        // Any other key could send the secret to another host.
+        if let cause = changed.first(where: { $0 != "tasks.max" && !TaskBounds.keys.contains($0) }) {
+            for key in hidden where config[key] != nil && requested[key]?.string == nil {
+                config.removeValue(forKey: key)
+                problems[key] = "is secret, and must be given again because \(cause.excerpt) changes"
+            }
+        }
+        for key in changed where key.hasPrefix("apus.") && config[key] != nil && !TaskBounds.keys.contains(key) {
+            problems[key] = "is unknown; use one of \(TaskBounds.keys.joined(separator: ", "))"
+        }
+        if changed.contains("tasks.max"), let count = config["tasks.max"]?.configNumber, count > TaskBounds.countMax {
+            problems["tasks.max"] = "must be at most \(TaskBounds.countMax)"
+        }
+        do throws(InspectorError) {
+            _ = try TaskBounds(config: config.asObject)
+        } catch {
+            problems[error.field ?? "tasks.max"] = error.message
+        }
+        self.config = config
+        self.changed = changed
+        self.problems = problems
+    }
+
+    /// The body of a `PATCH` that makes the change.
+    package var patch: JSONValue {
+        JSONValue.object(self.changed.map { JSONValue.Member(name: $0, value: self.config[$0] ?? .null) })
+    }
+}

@@ -1,0 +1,228 @@
+package import Core
+
+/// Decides from the polls of one Connect cluster which connectors are restarted or scaled, and what inspections see.
+///
+/// A failed connector is restarted at once, then after 10 seconds, and then twice as late each time, up to 30 minutes.
+/// The count starts again after 30 healthy minutes or a changed config. All times follow the `Pace`.
+package struct ConnectorSupervisor: Sendable {
+    package enum Request: Equatable, Sendable {
+        /// Restart what has failed of this connector.
+        case restart(String)
+        case scale(String, tasks: Int, reason: String)
+    }
+
+    /// The driver commits the histories, and then sends the requests.
+    package struct OnPoll: Equatable, Sendable {
+        /// The changed ones, by connector. An empty history deletes.
+        package var histories: [String: ConnectorHistory] = [:]
+        package var requests: [Request] = []
+    }
+
+    /// What is known about a connector since its config last changed.
+    private struct Watch {
+        let configDigest: String
+        var scaler: TaskScaler
+        var runningSince: Instant?
+        /// Why its last step of scaling has failed, and when. A single failure is usual during a rebalance.
+        var refusal: (reason: String, time: Instant, isRepeated: Bool)?
+    }
+
+    /// Those of the last response; nil before the first.
+    package private(set) var connectors: [Connector]?
+    /// Why the last poll has failed.
+    package private(set) var failure: String?
+    private let cluster: String
+    private let pace: Pace
+    private var watches: [String: Watch] = [:]
+    /// Until when a poll may lack a user's change of a connector.
+    private var holds: [String: Instant] = [:]
+
+    package static let check = "connector"
+    /// Limits the histories and findings of one cluster.
+    private static let connectorsMax = 2000
+    /// For each poll. Connect's leader works on one request at a time, and users must get their turn.
+    private static let requestsMax = 4
+    private static let nameBytesMax = 255
+
+    package init(cluster: String, pace: Pace) {
+        self.cluster = cluster
+        self.pace = pace
+    }
+
+    package static func pollInterval(_ pace: Pace) -> Interval { .milliseconds(pace.minutes(1).milliseconds / 6) }
+
+    package mutating func pollFailed(_ reason: String) {
+        self.failure = reason
+        for name in self.watches.keys.sorted() {
+            self.watches[name]?.runningSince = nil
+            self.watches[name]?.scaler.forgetSamples()
+        }
+    }
+
+    /// - Parameter groups: nil if they were not measured.
+    package mutating func polled(
+        _ connectors: [Connector], groups: GroupsView?, histories: [String: ConnectorHistory], now: Instant,
+        time: Timestamp
+    ) -> OnPoll {
+        self.failure = nil
+        self.connectors = connectors
+        self.holds = self.holds.filter { now < $0.value }
+        let earlier = exchange(&self.watches, with: [:])
+        var result = OnPoll()
+        result.histories = histories.mapValues { _ in ConnectorHistory() }
+        // Those that have waited longest get the requests.
+        let entries = connectors.prefix(Self.connectorsMax).map { connector in
+            let key = Wording.clipped(connector.name, to: Self.nameBytesMax)
+            return (connector: connector, key: key, restartedAt: histories[key]?.restartedAt ?? Timestamp.none)
+        }
+        for (connector, key, _) in entries.sorted(by: { $0.restartedAt < $1.restartedAt }) {
+            let stored = histories[key] ?? ConnectorHistory()
+            var history = stored
+            var watch = self.watch(connector, after: earlier[connector.name], &history, now: now)
+            let mayAct = result.requests.count < Self.requestsMax && !connector.isSuspended
+            if connector.state != .running { watch.scaler.forgetSamples() }
+            if mayAct, connector.hasFailure, self.isRestartDue(after: history, at: time) {
+                history.restarts += 1
+                history.restartedAt = time
+                result.requests.append(.restart(connector.name))
+            } else if mayAct, let bounds = connector.bounds, let tasks = connector.tasksMax {
+                let group = connector.state == .running ? groups?.group(of: connector) : nil
+                let undecided = watch.scaler
+                let step = watch.scaler.take(tasks: tasks, bounds, group: group, now: now)
+                if step != nil, self.holds[connector.name] != nil {
+                    // The scaler must not count on a step that is not sent. It decides again at the next poll.
+                    watch.scaler = undecided
+                } else if let step {
+                    history.scaledAt = time
+                    history.scaling = "tasks.max from \(tasks) to \(step.tasks), because \(step.reason)"
+                    result.requests.append(.scale(connector.name, tasks: step.tasks, reason: step.reason))
+                }
+            }
+            self.watches[connector.name] = watch
+            result.histories[key] = history == stored ? nil : history
+        }
+        precondition(result.requests.count <= Self.requestsMax, "a poll has too many requests")
+        return result
+    }
+
+    /// - Parameter failure: nil if a worker has accepted the request.
+    package mutating func completed(_ request: Request, failure: String?, now: Instant) {
+        guard case .scale(let name, _, _) = request else { return }
+        let isRepeated = self.watches[name]?.refusal != nil
+        self.watches[name]?.refusal = failure.map { (reason: $0, time: now, isRepeated: isRepeated) }
+    }
+
+    /// Postpones the steps of a connector that a user changes, because they could follow from its old config.
+    package mutating func holdScaling(of name: String, now: Instant) {
+        if self.watches[name] != nil { self.holds[name] = now + self.pace.minutes(3) }
+    }
+
+    private func watch(_ connector: Connector, after earlier: Watch?, _ history: inout ConnectorHistory, now: Instant)
+        -> Watch
+    {
+        let digest = connector.configDigest ?? earlier?.configDigest ?? ""
+        let fresh = Watch(configDigest: digest, scaler: TaskScaler(pace: self.pace))
+        var watch = earlier ?? fresh
+        if watch.configDigest != digest {
+            watch = fresh
+            history.restarts = 0
+        }
+        if connector.isSuspended { watch = fresh }
+        watch.runningSince = connector.state == .running ? watch.runningSince ?? now : nil
+        if let since = watch.runningSince, now - since >= self.pace.minutes(30) { history.restarts = 0 }
+        // A step that is still needed has been tried again by then.
+        if let refusal = watch.refusal, now - refusal.time >= self.pace.minutes(30) { watch.refusal = nil }
+        return watch
+    }
+
+    private func isRestartDue(after history: ConnectorHistory, at time: Timestamp) -> Bool {
+        guard history.restarts > 0, let last = history.restartedAt else { return true }
+        let doubled = Self.pollInterval(self.pace).milliseconds << Int64(min(history.restarts - 1, 10))
+        // A clock that was far ahead must not stop the restarts.
+        let elapsed: Int64 = max(time, last) - min(time, last)
+        return elapsed >= min(doubled, self.pace.minutes(30).milliseconds)
+    }
+}
+
+// MARK: - Findings
+
+extension ConnectorSupervisor {
+    /// - Parameters:
+    ///   - group: of the workers. Its ACLs decide who sees the findings.
+    ///   - open: the open findings. Those of this cluster keep their state while the connectors are unknown.
+    ///   - obstacle: why the inspector does not poll.
+    ///   - tenant: owns the findings about connectors. Those about workers are for the operators, who run them.
+    package func results(group: String, open: some Sequence<FindingKey>, obstacle: String? = nil, tenant: String? = nil)
+        -> CheckResults
+    {
+        let subject = "Connect cluster \(self.cluster)"
+        let prefix = "connector \(self.cluster)/"
+        var results = CheckResults()
+        if let connectors = self.connectors, self.failure == nil, obstacle == nil {
+            results.observations = connectors.prefix(Self.connectorsMax).compactMap {
+                self.observation(of: $0, subject: prefix + $0.name)
+            }
+            if connectors.count > Self.connectorsMax {
+                results.observations.append(
+                    Observation(
+                        check: Self.check, subject: subject, severity: .warning,
+                        value: "it has \(Wording.count(connectors.count, "connector"))",
+                        cause: "Only the first \(Self.connectorsMax) by name are restarted, scaled and checked.",
+                        remedy: "Move connectors to another Connect cluster."))
+            }
+            for index in results.observations.indices { results.observations[index].tenant = tenant }
+        } else {
+            let own = open.filter { $0.subject.text == subject || $0.subject.text.utf8.starts(with: prefix.utf8) }
+            results.unknownKeys = Set(own.filter { $0.check == Self.check })
+        }
+        if let obstacle {
+            results.observations.append(
+                Observation(
+                    check: Self.check, subject: subject, severity: .warning,
+                    value: "its connectors are not restarted, scaled or checked",
+                    cause: "Connectors are off: \(obstacle).",
+                    remedy: "Remove the cause, or delete the configs apus.connect.cluster.\(self.cluster).*.",
+                    after: self.pace.minutes(2)))
+        } else if let failure = self.failure {
+            results.observations.append(
+                Observation(
+                    check: Self.check, subject: subject, severity: .critical, value: "no worker answers",
+                    cause: "The state of its connectors is unknown: \(failure).",
+                    remedy: "Start the workers, or correct the configs apus.connect.cluster.\(self.cluster).*.",
+                    after: self.pace.minutes(2)))
+        }
+        for index in results.observations.indices { results.observations[index].group = group }
+        return results
+    }
+
+    private func observation(of connector: Connector, subject: String) -> Observation? {
+        guard !connector.isSuspended else { return nil }
+        var seen = Observation(
+            check: Self.check, subject: subject, severity: connector.runningCount == 0 ? .critical : .warning,
+            value: "it is \(connector.state.rawValue), with \(Wording.count(connector.runningCount, "running task"))",
+            cause: "No worker runs the connector or one of its tasks.",
+            remedy: "Check that the workers run, and read their logs.", after: self.pace.minutes(2))
+        if connector.hasFailure {
+            seen.cause = "The connector or a task has failed with \(connector.exception ?? "an exception")."
+            seen.remedy = "Remove the cause, which apus connectors describe shows. Restarts continue automatically."
+        } else if connector.state == .degraded, connector.tasks.isEmpty {
+            seen.severity = .warning
+            seen.cause = "The connector has created no tasks."
+            seen.remedy = "Check that its config selects something to copy."
+        } else if connector.state == .running {
+            let refusal = self.watches[connector.name]?.refusal
+            let reason = refusal?.isRepeated == true ? refusal?.reason : nil
+            guard let problem = connector.boundsProblem ?? reason else { return nil }
+            seen.value = "its tasks cannot be scaled"
+            seen.cause = "Scaling has failed: \(problem)."
+            seen.remedy = "Validate and correct its config. Scaling needs workers of Kafka 3.8 or later."
+        }
+        return seen
+    }
+}
+
+extension GroupsView {
+    fileprivate func group(of connector: Connector) -> Group? {
+        connector.group.flatMap { id in self.groups(withPrefix: id).first { $0.id == id } }
+    }
+}

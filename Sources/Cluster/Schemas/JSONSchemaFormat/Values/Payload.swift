@@ -1,0 +1,95 @@
+import Core
+import Wire
+
+/// Converts the JSON of a record within `SchemaLimits`.
+enum Payload {
+    struct Failure: JSONFailure {
+        let error: SchemaError
+
+        init(_ error: SchemaError) { self.error = error }
+
+        init(fault: JSONFault) { self.error = SyntaxError.fault(fault).schemaError(.invalidData) }
+
+        func inside(element index: Int) -> Failure { self }
+
+        func inside(member name: String) -> Failure { self }
+    }
+
+    static func checkSize(_ count: Int) throws(SchemaError) {
+        guard count <= SchemaLimits.outputBytesMax else {
+            throw SchemaError(.tooLarge, "the record has more than \(SchemaLimits.outputBytesMax) bytes")
+        }
+    }
+
+    /// Builds no tree, so a large record needs little memory.
+    static func copy(_ payload: ByteSlice, into writer: inout JSONWriter) throws(SchemaError) {
+        try Self.checkSize(payload.count)
+        var reader = JSONReader<Failure>(payload.array, dialect: .deep)
+        var budget = Budget.values
+        let start = writer.bytes.count
+        do {
+            try Self.copy(&reader, &writer, depth: 0, &budget)
+            try reader.finish()
+        } catch {
+            throw error.error
+        }
+        // An escape such as `\t` grows when it is written.
+        try Self.checkSize(writer.bytes.count - start)
+    }
+
+    /// The JSON of a payload without its space.
+    static func compact(_ payload: ByteSlice) throws(SchemaError) -> [UInt8] {
+        var writer = JSONWriter()
+        try Self.copy(payload, into: &writer)
+        return writer.bytes
+    }
+
+    static func bytes(of value: ExactJSON) throws(SchemaError) -> [UInt8] {
+        var budget = Budget.values
+        try Self.check(value, depth: 0, &budget)
+        var writer = JSONWriter()
+        value.write(to: &writer)
+        try Self.checkSize(writer.bytes.count)
+        return writer.bytes
+    }
+
+    private static func count(depth: Int, hasParts: Bool, _ budget: inout Budget) throws(SchemaError) {
+        try budget.spend()
+        guard !hasParts || depth < SchemaLimits.depthMax else {
+            throw SchemaError(.tooLarge, "the record is nested more than \(SchemaLimits.depthMax) levels deep")
+        }
+    }
+
+    private static func check(_ value: ExactJSON, depth: Int, _ budget: inout Budget) throws(SchemaError) {
+        try Self.count(depth: depth, hasParts: value.elements != nil || value.members != nil, &budget)
+        switch value {
+        case .null, .boolean, .number, .string: break
+        case .array(let elements): for element in elements { try Self.check(element, depth: depth + 1, &budget) }
+        case .object(let members): for member in members { try Self.check(member.value, depth: depth + 1, &budget) }
+        }
+    }
+
+    private static func copy(
+        _ reader: inout JSONReader<Failure>, _ writer: inout JSONWriter, depth: Int, _ budget: inout Budget
+    ) throws(Failure) {
+        let kind = try reader.peek()
+        do { try Self.count(depth: depth, hasParts: kind == .array || kind == .object, &budget) } catch {
+            throw Failure(error)
+        }
+        switch kind {
+        case .null, .boolean, .number: writer.raw(try reader.raw())
+        case .string: try reader.stringBytes().withUnsafeBytes { writer.string(utf8: $0) }
+        case .array:
+            writer.beginArray()
+            try reader.elements { reader throws(Failure) in try Self.copy(&reader, &writer, depth: depth + 1, &budget) }
+            writer.endArray()
+        case .object:
+            writer.beginObject()
+            try reader.members { name, reader throws(Failure) in
+                writer.key(name)
+                try Self.copy(&reader, &writer, depth: depth + 1, &budget)
+            }
+            writer.endObject()
+        }
+    }
+}

@@ -1,0 +1,79 @@
+import Core
+import Messages
+import Metadata
+import Networking
+import Serving
+
+/// WriteTxnMarkers, key 27, versions 0-2: a coordinator or an administrator ends transactions in partitions of this
+/// broker.
+///
+/// Version 1: flexible. 2: the transaction version of the coordinator. From version 2 on, a marker has its own producer
+/// epoch (KIP-1228). From version 1 on, a tag of Apus gives all markers of a commit one timestamp.
+struct WriteTxnMarkersHandler: Sendable {
+    let services: CoordinatorServices
+    let writer: MarkerWriter
+
+    func handle(_ request: Request) throws {
+        var message = try request.decode(WriteTxnMarkersRequest.self)
+        // A second marker for the same transaction would have no effect but use space in the log.
+        for marker in message.markers.indices {
+            for topic in message.markers[marker].topics.indices {
+                let indexes = message.markers[marker].topics[topic].partitionIndexes
+                message.markers[marker].topics[topic].partitionIndexes = indexes.withoutRepetitions
+            }
+        }
+        let orders = message.markers.map { marker in
+            MarkerOrder(
+                marker: TransactionMarker(
+                    producer: TransactionalProducer(id: marker.producerId, epoch: marker.producerEpoch),
+                    isCommit: marker.transactionResult, coordinatorEpoch: marker.coordinatorEpoch,
+                    transactionVersion: Int16(marker.transactionVersion)),
+                partitions: marker.hasProducer ? marker.partitions : [],
+                time: marker.commitTimeMs >= 0 ? Timestamp(marker.commitTimeMs) : nil)
+        }
+        let loop = self.services.loops.servingLoop(of: request.loop)
+        self.writer.write(orders, on: loop) { [message] codes in
+            let results = zip(message.markers, codes).map { marker, codes in
+                marker.hasProducer ? codes : self.refusals(of: marker)
+            }
+            request.respond(Self.response(to: message, results))
+        }
+    }
+
+    /// A marker without a producer ends no transaction, and Kafka cannot build its batch.
+    private func refusals(of marker: WriteTxnMarkersRequest.WritableTxnMarker) -> [ErrorCode] {
+        let image = self.services.metadata.current.image
+        return marker.partitions.map { image.partition($0) == nil ? .unknownTopicOrPartition : .invalidRequest }
+    }
+
+    private static func response(to message: WriteTxnMarkersRequest, _ codes: [[ErrorCode]]) -> WriteTxnMarkersResponse
+    {
+        var response = WriteTxnMarkersResponse()
+        response.markers = zip(message.markers, codes).map { marker, codes in
+            var next = codes.makeIterator()
+            var result = WriteTxnMarkersResponse.WritableTxnMarkerResult()
+            result.producerId = marker.producerId
+            result.topics = marker.topics.map { topic in
+                var answer = WriteTxnMarkersResponse.WritableTxnMarkerTopicResult()
+                answer.name = topic.name
+                answer.partitions = topic.partitionIndexes.map { partition in
+                    var outcome = WriteTxnMarkersResponse.WritableTxnMarkerPartitionResult()
+                    outcome.partitionIndex = partition
+                    outcome.errorCode = next.next() ?? .unknownServerError
+                    return outcome
+                }
+                return answer
+            }
+            return result
+        }
+        return response
+    }
+}
+
+extension WriteTxnMarkersRequest.WritableTxnMarker {
+    fileprivate var hasProducer: Bool { self.producerId != .none && self.producerEpoch != .none }
+
+    fileprivate var partitions: [TopicPartition] {
+        self.topics.flatMap { topic in topic.partitionIndexes.map { TopicPartition(topic: topic.name, partition: $0) } }
+    }
+}

@@ -1,0 +1,134 @@
+import Core
+import Log
+import Tables
+import Wire
+
+/// Adds the position deletes to a round of a keyed table, one partition and one file at a time.
+final class RowDeletion: @unchecked Sendable {
+    // Unchecked: `TableJob` runs one step at a time, and only steps access the mutable state.
+
+    private let job: TableJob
+    private let location: TableLocation
+    private let output: OutputFiles
+    private let changes: [PartitionIndex: KeyChanges]
+    private let committed: [PartitionIndex?: [TableFile]]
+    private let written: [PartitionIndex?: [TableFile]]
+    private let completion: @Sendable (TableProposal) -> Void
+    private var proposal: TableProposal
+    private var ranges: ArraySlice<TableRange>
+    /// The current partition, and its committed data files that were not searched yet.
+    private var partition: TopicIDPartition
+    private var left: [TableFile] = []
+    /// The rows of the current file with a changed key.
+    private var rows: [Int] = []
+
+    /// Further partitions are left to the next round, so that the coordinator accepts the proposal.
+    private static let fileCountMax = 2000
+    /// Delete files are uploaded when they take this much memory.
+    private static let pendingBytesMax = 8 << 20
+
+    /// - Parameters:
+    ///   - round: has the ranges and the data files.
+    ///   - state: has the files of the partitions with changes.
+    ///   - completion: runs as a step, when all files of the proposal are in the store.
+    init(
+        _ round: TableProposal, changes: [PartitionIndex: KeyChanges], state: TableState, output: OutputFiles,
+        job: TableJob, completion: @escaping @Sendable (TableProposal) -> Void
+    ) {
+        self.job = job
+        self.location = state.location
+        self.output = output
+        self.changes = changes
+        self.committed = Dictionary(grouping: state.files) { $0.partition.kafkaPartition }
+        self.written = Dictionary(grouping: round.added) { $0.partition.kafkaPartition }
+        self.completion = completion
+        self.proposal = TableProposal(generation: round.generation)
+        self.ranges = round.ranges[...]
+        self.partition = TopicIDPartition(topicID: job.table.id, partition: 0)
+    }
+
+    func proceed() throws {
+        guard self.output.byteCount < Self.pendingBytesMax else { return self.upload { try self.proceed() } }
+        while self.left.isEmpty {
+            guard self.proposal.added.count + self.output.count < Self.fileCountMax, let range = self.ranges.popFirst()
+            else { return self.upload { self.completion(self.proposal) } }
+            try self.begin(range)
+        }
+        let (file, keys) = (self.left.removeLast(), self.job.services.keys)
+        self.rows = []
+        if let hashes = keys.hashes(of: file.key, in: self.partition) {
+            self.search(hashes, from: 0)
+            return try self.searched(file)
+        }
+        self.job.get(file.key) { bytes in
+            try keys.read(bytes, of: file, in: self.partition) { self.search($0, from: $1) }
+        } then: {
+            try self.searched(file)
+        }
+    }
+
+    private func begin(_ range: TableRange) throws {
+        self.proposal.ranges.append(range)
+        guard let changes = self.changes[range.partition] else { return }
+        for file in self.written[range.partition] ?? [] {
+            self.proposal.added.append(file)
+            if let rows = changes.replaced[file.key] {
+                try self.output.delete(rows.sorted(), of: file, at: self.location)
+            }
+        }
+        self.partition.partition = range.partition
+        self.left = (self.committed[range.partition] ?? []).filter { $0.key.kind == .rows }
+        if changes.isTruncated {
+            for file in self.committed[range.partition] ?? [] { self.proposal.removed.append(file.key) }
+            self.left = []
+        }
+        self.job.services.keys.keep(Set(self.left.map(\.key)), of: self.partition)
+    }
+
+    private func search(_ hashes: KeyIndex.Hashes, from firstRow: Int) {
+        self.rows += self.changes[self.partition.partition]?.rows(among: hashes, from: firstRow) ?? []
+    }
+
+    private func searched(_ file: TableFile) throws {
+        let files = self.committed[self.partition.partition] ?? []
+        guard !self.rows.isEmpty, let former = files.first(where: { $0.referencedFile == file.key }) else {
+            if !self.rows.isEmpty { try self.delete(self.rows, of: file) }
+            return self.job.run { try self.proceed() }
+        }
+        self.job.get(former.key) { bytes in
+            let before = try OutputFiles.deletedRows(in: bytes, of: file)
+            let all = Self.union(before, self.rows)
+            guard all.count > before.count else { return }
+            self.proposal.removed.append(former.key)
+            try self.delete(all, of: file)
+        } then: {
+            try self.proceed()
+        }
+    }
+
+    private func delete(_ rows: [Int], of file: TableFile) throws {
+        guard Int64(rows.count) < file.rowCount else { return self.proposal.removed.append(file.key) }
+        try self.output.delete(rows, of: file, at: self.location)
+    }
+
+    private func upload(then next: @escaping TableJob.Step) {
+        let files = self.output.take()
+        self.proposal.added += files.map(\.file)
+        self.job.put(files, then: next)
+    }
+
+    /// Both arguments and the result are in ascending order.
+    static func union(_ first: [Int], _ second: [Int]) -> [Int] {
+        var all: [Int] = []
+        var index = 0
+        for row in second {
+            while index < first.count, first[index] <= row {
+                if first[index] < row { all.append(first[index]) }
+                index += 1
+            }
+            all.append(row)
+        }
+        all.append(contentsOf: first[index...])
+        return all
+    }
+}

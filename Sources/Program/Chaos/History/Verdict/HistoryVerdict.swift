@@ -1,0 +1,102 @@
+package import Core
+
+/// The result of checking a history.
+package struct HistoryVerdict: Hashable, Sendable {
+    /// The number of anomalies of a class in a partition.
+    package struct Count: Hashable, Sendable {
+        package var kind: AnomalyClass
+        package var key: TopicPartition?
+        package var count: Int
+        package var isAllowed: Bool
+
+        package init(kind: AnomalyClass, key: TopicPartition?, count: Int, isAllowed: Bool) {
+            self.kind = kind
+            self.key = key
+            self.count = count
+            self.isAllowed = isAllowed
+        }
+    }
+
+    /// The errors, sorted by class and partition, up to `CheckOptions.detailsMax` of each.
+    package internal(set) var anomalies: [Anomaly] = []
+    /// The allowed anomalies, sorted likewise.
+    package internal(set) var allowed: [Anomaly] = []
+    package internal(set) var counts: [Count] = []
+    package internal(set) var operationCount = 0
+    /// The number of sent values by result.
+    package internal(set) var sentOK = 0
+    package internal(set) var sentInfo = 0
+    package internal(set) var sentFail = 0
+    /// The number of values in successful polls, including repeated ones.
+    package internal(set) var readOK = 0
+
+    package var isValid: Bool { self.anomalies.isEmpty }
+
+    /// The number of anomalies of a class, including allowed ones.
+    package func count(of kind: AnomalyClass) -> Int {
+        self.counts.reduce(0) { $0 + ($1.kind == kind ? $1.count : 0) }
+    }
+}
+
+/// An anomaly with the details for a report.
+package struct Anomaly: Hashable, Sendable {
+    package var kind: AnomalyClass
+    /// Nil for cycles, which may involve several partitions.
+    package var key: TopicPartition?
+    package var offsets: [Offset]
+    package var values: [WrittenValue]
+    /// The operations that demonstrate the anomaly: writers before readers, and earlier ones before later ones.
+    package var operations: [OperationID]
+
+    package init(
+        kind: AnomalyClass, key: TopicPartition?, offsets: [Offset] = [], values: [WrittenValue] = [],
+        operations: [OperationID] = []
+    ) {
+        self.kind = kind
+        self.key = key
+        self.offsets = offsets
+        self.values = values
+        self.operations = operations
+    }
+}
+
+extension Anomaly: CustomStringConvertible {
+    package var description: String {
+        var text = self.kind.rawValue
+        if let key = self.key { text += " at \(key)" }
+        if !self.offsets.isEmpty { text += ", offsets \(self.offsets)" }
+        if !self.values.isEmpty { text += ", values \(self.values)" }
+        if !self.operations.isEmpty { text += ", operations \(self.operations)" }
+        return text
+    }
+}
+
+/// The expectations of a test.
+package struct CheckOptions: Hashable, Sendable {
+    /// Anomaly classes that are reported but are not errors.
+    package var allowed = AnomalyClass.allowedByDefault
+    /// Additional allowed classes for some partitions, for example those of writers without idempotence.
+    package var allowedByKey: [TopicPartition: Set<AnomalyClass>] = [:]
+    /// Whether the order of writes counts as a dependency. It must not if writes interleave, because G1c would be
+    /// meaningless.
+    package var usesWriteEdges = false
+    /// Whether all partitions were read completely at the end of the test. Otherwise, unread values are not errors.
+    package var hasFinalReads = true
+    /// The process that read all partitions completely at the end of the test. Acknowledged values that it did not read
+    /// are unseen, although other readers may have read them before they were lost. Nil if all readers count.
+    package var finalReader: ProcessID?
+    /// Partitions that could not be read at the end because too few replicas were alive. Unread values are not errors
+    /// there.
+    package var unreadable: Set<TopicPartition> = []
+    /// The maximum number of anomalies per class and partition with details. All are counted.
+    package var detailsMax = 16
+
+    package init() {}
+
+    func allows(_ kind: AnomalyClass, at key: TopicPartition?) -> Bool {
+        if self.allowed.contains(kind) { return true }
+        guard let key else { return false }
+        if kind == .unseen || kind == .lostWrite, self.unreadable.contains(key) { return true }
+        return self.allowedByKey[key]?.contains(kind) ?? false
+    }
+}

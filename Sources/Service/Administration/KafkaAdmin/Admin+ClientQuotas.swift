@@ -1,0 +1,63 @@
+package import Client
+import Core
+import Messages
+
+/// The quotas of an entity, such as a user or the default of all clients.
+package struct ClientQuota: Hashable, Sendable {
+    /// `user`, `client-id` or `ip` with a name, which is nil for the default.
+    package var entity: [String: String?]
+    /// Values by key, such as `producer_byte_rate`.
+    package var values: [String: Double]
+
+    package init(entity: [String: String?], values: [String: Double]) {
+        self.entity = entity
+        self.values = values
+    }
+}
+
+extension Admin {
+    /// All client quotas, in the order of the response.
+    ///
+    /// - Throws: `refused`, for example with `clusterAuthorizationFailed`, or the errors of `ClusterClient.request`.
+    package func clientQuotas() async throws(ClientError) -> [ClientQuota] {
+        let response = try await self.cluster.request(DescribeClientQuotasRequest(), timeout: self.timeout)
+        guard response.errorCode == .noError else {
+            throw .refused(response.errorCode, response.errorMessage, "listing quotas")
+        }
+        return (response.entries ?? []).map { entry in
+            ClientQuota(
+                entity: Dictionary(entry.entity.map { ($0.entityType, $0.entityName) }, uniquingKeysWith: { $1 }),
+                values: Dictionary(entry.values.map { ($0.key, $0.value) }, uniquingKeysWith: { $1 }))
+        }
+    }
+
+    /// Sets quotas of an entity, and deletes those whose value is nil. Other quotas are not changed.
+    ///
+    /// - Throws: `refused` if the cluster rejects the change, or the errors of `ClusterClient.request`.
+    package func alterClientQuotas(
+        of entity: [String: String?], to values: [String: Double?]
+    ) async throws(ClientError) {
+        var entry = AlterClientQuotasRequest.EntryData()
+        entry.entity = entity.sorted { $0.key < $1.key }.map { type, name in
+            var part = AlterClientQuotasRequest.EntityData()
+            part.entityType = type
+            part.entityName = name
+            return part
+        }
+        entry.ops = values.sorted { $0.key < $1.key }.map { key, value in
+            var change = AlterClientQuotasRequest.OpData()
+            change.key = key
+            change.value = value ?? 0
+            change.remove = value == nil
+            return change
+        }
+        var request = AlterClientQuotasRequest()
+        request.entries = [entry]
+        let final = request
+        try await self.repeating("changing quotas") { () async throws(ClientError) in
+            let results = try await self.cluster.request(final, timeout: self.timeout).entries
+            let failure = results.first { $0.errorCode != .noError }
+            return (failure?.errorCode ?? .noError, failure?.errorMessage)
+        }
+    }
+}

@@ -1,0 +1,22 @@
+import Client
+import Core
+import Messages
+import Wire
+
+extension Admin {
+    /// Sends a command of the private API to any broker.
+    ///
+    /// - Returns: nil if the broker lacks that API, like Kafka.
+    func post(_ body: JSONValue, to path: String) async throws(ClientError) -> CommandResponse? {
+        var request = CommandRequest()
+        request.method = "POST"
+        request.path = path
+        request.body = ByteSlice(Array(body.text.utf8))
+        do throws(ClientError) {
+            return try await self.cluster.request(request, timeout: self.timeout)
+        } catch {
+            if error.code == .unsupported { return nil }
+            throw error
+        }
+    }
+}

@@ -1,0 +1,281 @@
+package import Client
+package import Core
+import Messages
+import Networking
+import System
+
+/// Administration of topics, offsets, groups and the cluster. May be used on any thread. Each function waits at most
+/// `timeout`.
+package struct Admin: Sendable {
+    package let cluster: ClusterClient
+    package var timeout: Interval
+
+    /// The delay before a request is retried.
+    private static let retryPause = Interval.milliseconds(50)
+
+    package init(_ cluster: ClusterClient, timeout: Interval = .seconds(30)) {
+        self.cluster = cluster
+        self.timeout = timeout
+    }
+
+    // MARK: Topics
+
+    /// Creates a topic. Its leaders may be elected later; see `waitForLeaders`.
+    ///
+    /// - Throws: `refused`, for example with `topicAlreadyExists`, or the errors of `ClusterClient.request`.
+    package func createTopic(_ draft: TopicDraft, validateOnly: Bool = false) async throws(ClientError) {
+        _ = try await self.create(draft, validateOnly: validateOnly)
+    }
+
+    /// Like `createTopic`, and returns what the controller has chosen.
+    package func create(_ draft: TopicDraft, validateOnly: Bool = false) async throws(ClientError) -> CreatedTopic {
+        var topic = CreateTopicsRequest.CreatableTopic()
+        topic.name = draft.name
+        topic.numPartitions = draft.partitionCount ?? -1
+        topic.replicationFactor = draft.replicationFactor ?? -1
+        topic.configs = draft.settings.map { .init($0.name, $0.value) }
+        topic.assignments = draft.assignment.sorted { $0.key < $1.key }.map { index, replicas in
+            var assignment = CreateTopicsRequest.CreatableReplicaAssignment()
+            (assignment.partitionIndex, assignment.brokerIds) = (index, replicas)
+            return assignment
+        }
+        var request = CreateTopicsRequest()
+        request.topics = [topic]
+        request.timeoutMs = Int32(clamping: self.timeout.milliseconds)
+        request.validateOnly = validateOnly
+        let final = request
+        var answer: CreateTopicsResponse.CreatableTopicResult?
+        try await self.repeating("creating topic '\(draft.name)'") { () async throws(ClientError) in
+            answer = try await self.cluster.request(final, timeout: self.timeout).topics.first
+            return (answer?.errorCode ?? .unknownServerError, answer?.errorMessage)
+        }
+        return CreatedTopic(
+            id: answer?.topicId ?? .zero, partitionCount: answer?.numPartitions ?? -1,
+            replicationFactor: answer?.replicationFactor ?? -1)
+    }
+
+    /// - Throws: `refused`, for example with `unknownTopicOrPartition`, or the errors of `ClusterClient.request`.
+    package func deleteTopic(_ name: String) async throws(ClientError) {
+        var state = DeleteTopicsRequest.DeleteTopicState()
+        state.name = name
+        var request = DeleteTopicsRequest()
+        request.topics = [state]
+        request.topicNames = [name]
+        request.timeoutMs = Int32(clamping: self.timeout.milliseconds)
+        let final = request
+        try await self.repeating("deleting topic '\(name)'") { () async throws(ClientError) in
+            let answer = try await self.cluster.request(final, timeout: self.timeout).responses.first
+            return (answer?.errorCode ?? .unknownServerError, answer?.errorMessage)
+        }
+    }
+
+    /// The metadata of these topics, or of all, sorted by name. Topics that do not exist are omitted.
+    package func topics(_ names: [String]? = nil) async throws(ClientError) -> [TopicMetadata] {
+        let snapshot = try await self.snapshot(names)
+        for name in names ?? [] {
+            if let code = snapshot.failures[name], code != .unknownTopicOrPartition, !code.isRetriable {
+                throw .refused(code, nil, "describing topic '\(name)'")
+            }
+        }
+        return snapshot.sortedTopics(among: names)
+    }
+
+    /// The metadata of those of the topics that exist and that the user may describe, sorted by name.
+    func visibleTopics(among names: Set<String>) async throws(ClientError) -> [TopicMetadata] {
+        guard !names.isEmpty else { return [] }
+        return try await self.snapshot(names.sorted()).sortedTopics(among: names.sorted())
+    }
+
+    /// The leaders of these partitions, `none` for those without one. Partitions that do not exist are omitted.
+    package func leaders(of partitions: some Sequence<TopicPartition>) async throws(ClientError) -> [TopicPartition:
+        NodeID]
+    {
+        let wanted = Set(partitions)
+        var leaders: [TopicPartition: NodeID] = [:]
+        for topic in try await self.topics(Set(wanted.map(\.topic)).sorted()) {
+            for (index, partition) in topic.partitions.enumerated() {
+                let name = TopicPartition(topic: topic.name, partition: PartitionIndex(Int32(index)))
+                if wanted.contains(name) { leaders[name] = partition.leader }
+            }
+        }
+        return leaders
+    }
+
+    /// Waits until all partitions of a topic have a leader.
+    ///
+    /// - Throws: `timedOut`.
+    package func waitForLeaders(of topic: String, partitionCount: Int) async throws(ClientError) {
+        let deadline = self.cluster.now + self.timeout
+        while true {
+            let partitions = try await self.topics([topic]).first?.partitions ?? []
+            if partitions.count == partitionCount, partitions.allSatisfy({ $0.leader >= 0 }) { return }
+            guard self.cluster.now < deadline else {
+                throw ClientError(.timedOut, "topic '\(topic)' has no leaders after \(self.timeout.milliseconds) ms")
+            }
+            await self.pause()
+        }
+    }
+
+    // MARK: The cluster
+
+    /// - Parameter includesFenced: also returns fenced brokers, if the broker is 4.0 or later.
+    package func describeCluster(includesFenced: Bool = false) async throws(ClientError) -> DescribedCluster {
+        var message = DescribeClusterRequest()
+        message.includeFencedBrokers = includesFenced
+        let response: DescribeClusterResponse
+        do {
+            response = try await self.cluster.request(message, timeout: self.timeout)
+        } catch {
+            // Brokers before 2.8 have only Metadata.
+            guard error.code == .unsupported else { throw error }
+            let known = try await self.snapshot([])
+            return DescribedCluster(
+                clusterID: known.clusterID ?? "", controllerID: known.controllerID,
+                brokers: known.brokers.values.sorted { $0.node < $1.node })
+        }
+        guard response.errorCode == .noError else {
+            throw .refused(response.errorCode, response.errorMessage, "describing the cluster")
+        }
+        let brokers = response.brokers.map {
+            BrokerEndpoint(node: $0.brokerId, host: $0.host, port: $0.port, rack: $0.rack)
+        }
+        return DescribedCluster(
+            clusterID: response.clusterId, controllerID: response.controllerId,
+            brokers: brokers.sorted { $0.node < $1.node },
+            fenced: Set(response.brokers.filter(\.isFenced).map(\.brokerId)))
+    }
+
+    // MARK: Offsets
+
+    /// Sends ListOffsets requests to the leaders, and retries while a partition has no leader.
+    ///
+    /// - Throws: `refused`, or `timedOut` if a partition has no leader.
+    package func listOffsets(
+        _ positions: [TopicPartition: StartPosition], readsCommitted: Bool = false
+    ) async throws(ClientError) -> [TopicPartition: ListedOffset] {
+        let deadline = self.cluster.now + self.timeout
+        var left = positions
+        var found: [TopicPartition: ListedOffset] = [:]
+        while true {
+            let answers = await self.listOffsetsOnce(left, readsCommitted: readsCommitted)
+            for (partition, answer) in answers {
+                switch FetchErrorAction(answer.errorCode) {
+                case .proceed:
+                    found[partition] = ListedOffset(offset: answer.offset, timestamp: answer.timestamp)
+                    left[partition] = nil
+                case .findLeader: self.cluster.loop.execute { self.cluster.requestRefresh() }
+                case .retry, .awaitTakeover: break
+                case .reset, .fail: throw .refused(answer.errorCode, nil, "listing offsets of \(partition)")
+                }
+            }
+            guard let missing = left.keys.min() else { return found }
+            guard self.cluster.now < deadline else {
+                throw ClientError(.timedOut, "could not list the offsets of \(missing): no leader")
+            }
+            try await self.cluster.pause(for: Self.retryPause)
+        }
+    }
+
+    private func listOffsetsOnce(
+        _ positions: [TopicPartition: StartPosition], readsCommitted: Bool
+    ) async -> [TopicPartition: FoundOffset] {
+        await awaitCompletion(ifDropped: [:]) { completion in
+            self.cluster.loop.execute {
+                for topic in Set(positions.keys.map(\.topic)).sorted() { self.cluster.track(topic) }
+                self.cluster.listOffsets(positions, readsCommitted: readsCommitted) { completion($0) }
+            }
+        }
+    }
+
+    // MARK: Retries
+
+    /// The metadata of these topics, or of all. Brokers before 0.11 always return all.
+    package func snapshot(_ names: [String]?) async throws(ClientError) -> ClientMetadata {
+        let request = MetadataRequest(describing: names)
+        let response = try await self.cluster.request(request, timeout: self.timeout)
+        var snapshot = ClientMetadata()
+        snapshot.apply(response)
+        return snapshot
+    }
+
+    /// Repeats `attempt` until the timeout while its error is one of `passing`.
+    func repeating(
+        _ what: String, while passing: Set<ErrorCode> = [.notController, .leaderNotAvailable, .brokerNotAvailable],
+        _ attempt: () async throws(ClientError) -> (ErrorCode, String?)
+    ) async throws(ClientError) {
+        let deadline = self.cluster.now + self.timeout
+        while true {
+            let (code, words) = try await attempt()
+            if code == .noError { return }
+            guard passing.contains(code), self.cluster.now < deadline else { throw .refused(code, words, what) }
+            await self.pause()
+        }
+    }
+
+    func pause() async {
+        do {
+            try await self.cluster.sleep(for: Self.retryPause)
+        } catch {
+            // A cancelled task retries without a delay until the deadline.
+        }
+    }
+}
+
+/// A description of the cluster.
+package struct DescribedCluster: Hashable, Sendable {
+    package var clusterID: String
+    package var controllerID: NodeID
+    /// Sorted by id. Includes fenced brokers if they were requested.
+    package var brokers: [BrokerEndpoint]
+    /// The fenced brokers.
+    package var fenced: Set<NodeID>
+
+    package init(clusterID: String, controllerID: NodeID, brokers: [BrokerEndpoint], fenced: Set<NodeID> = []) {
+        self.clusterID = clusterID
+        self.controllerID = controllerID
+        self.brokers = brokers
+        self.fenced = fenced
+    }
+}
+
+/// The result of ListOffsets for a partition.
+package struct ListedOffset: Hashable, Sendable {
+    /// `unknown` if no record has the requested timestamp or a later one.
+    package var offset: Offset
+    package var timestamp: Timestamp
+}
+
+/// The result of creating a topic. The counts are -1 if the user may not describe its configs.
+package struct CreatedTopic: Hashable, Sendable {
+    package var id: TopicID
+    package var partitionCount: Int32
+    package var replicationFactor: Int16
+}
+
+/// A topic to create.
+package struct TopicDraft: Hashable, Sendable {
+    package struct Setting: Hashable, Sendable {
+        package var name: String
+        package var value: String
+
+        package init(name: String, value: String) {
+            self.name = name
+            self.value = value
+        }
+    }
+
+    package var name: String
+    /// Nil uses the cluster's `num.partitions`.
+    package var partitionCount: Int32?
+    /// Nil uses the cluster's `default.replication.factor`.
+    package var replicationFactor: Int16?
+    package var settings: [Setting] = []
+    /// The replicas of each partition, instead of the two counts.
+    package var assignment: [PartitionIndex: [NodeID]] = [:]
+
+    package init(_ name: String, partitionCount: Int32? = nil, replicationFactor: Int16? = nil) {
+        self.name = name
+        self.partitionCount = partitionCount
+        self.replicationFactor = replicationFactor
+    }
+}

@@ -1,0 +1,225 @@
+import API
+import Broker
+package import Configuration
+import Core
+import Inspection
+import MirrorService
+package import Operations
+import Replicas
+package import Serving
+package import System
+
+/// Creates the service components of a broker from its configuration.
+package struct ServiceAssembly {
+    private let host: ServiceHost
+    private let makeLoop: (_ name: String) throws(SystemError) -> EventLoop
+    /// Nil in a real process.
+    private let makeEnvironment: (() -> InspectorParts.Environment)?
+    /// In the order of their start. They stop in the reverse order.
+    private var components: [any NodeComponent] = []
+    private var sharedClients: ServiceClients?
+
+    /// The components for a process, whose loops have threads.
+    package static func components(for host: ServiceHost) throws(StartError) -> [any NodeComponent] {
+        try self.components(for: host, makeLoop: EventLoop.init(name:), makeEnvironment: nil)
+    }
+
+    /// The components on the loops that `makeLoop` creates.
+    ///
+    /// - Parameter makeEnvironment: replaces what inspection needs of a real host.
+    package static func components(
+        for host: ServiceHost, makeLoop: @escaping (_ name: String) throws(SystemError) -> EventLoop,
+        makeEnvironment: (() -> InspectorParts.Environment)?
+    ) throws(StartError) -> [any NodeComponent] {
+        var assembly = ServiceAssembly(host: host, makeLoop: makeLoop, makeEnvironment: makeEnvironment)
+        do {
+            try assembly.assemble()
+        } catch {
+            for component in assembly.components.reversed() { component.abandon() }
+            throw error
+        }
+        return assembly.components
+    }
+
+    /// The components for a process that is only a controller. It cannot know whether the brokers inspect the cluster.
+    package static func components(forController host: ControllerHost) throws(StartError) -> [any NodeComponent] {
+        let sampler = try NodeSampler(
+            configuration: host.configuration, platform: host.platform, metrics: host.metrics, broker: nil)
+        return [
+            ControllerWatch(
+                configuration: host.configuration, sampler: sampler, calls: host.calls,
+                loop: host.platform.largeRequests)
+        ]
+    }
+
+    /// The list of services.
+    private mutating func assemble() throws(StartError) {
+        let leases = self.add(
+            LeaseDriver(
+                configuration: self.host.configuration, gate: self.host.meters.throughput, calls: self.host.calls,
+                metadata: self.host.metadata, platform: self.host.platform, log: self.host.logs.logger("broker"),
+                metrics: self.host.metrics))
+        let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
+        if let inspector { try self.addMetering(leases, inspector) }
+        ScramCredentials(metadata: self.host.metadata).serveComparisons(on: self.host.calls)
+        let tables = self.makeTableMonitor(inspector)
+        let connectURLs = self.host.configuration.connectAllowedURLs
+        // A simulated broker does not get the service loop only for its store.
+        let showsTables = tables != nil && self.makeEnvironment == nil
+        let takesCommands =
+            inspector != nil || self.host.coordinators.schemas.isEnabled
+            || self.host.configuration.mirrorDirectory != nil || !connectURLs.isEmpty || showsTables
+        if !takesCommands { Mirrors.serveReadOnlyTopics(on: self.host.calls, metadata: self.host.metadata) }
+        guard takesCommands || self.host.configuration.management.isEnabled else { return }
+        let virtual = self.host.platform.clock.host == nil ? nil : self.host.platform.computing
+        let node = APINode(
+            id: self.host.configuration.nodeID, clusterID: self.host.clusterID, authorizer: self.host.access.authorizer,
+            metadata: self.host.metadata, virtual: virtual)
+        let schemas = RegistryAccess(
+            self.host.coordinators.schemas, catalog: self.host.schemaGate.catalog, clients: try self.clients())
+        let records = RecordsRoutes(reports: self.host.reports, schemas: schemas)
+        // Commands reach these routes over their Kafka connection too.
+        var commandRoutes =
+            (InspectionRoutes(inspector).all + UsageRoutes(inspector).all).map(\.inTurns)
+            + ThroughputRoutes(leases: leases).all
+            + RecoveryRoutes(recoveries: self.host.recoveries, reports: self.host.reports).all.map(\.inTurns)
+            + SchemaRoutes(schemas).all + (try self.addMirrors(inspector, schemas))
+        let connect = ConnectRoutes(
+            allowedURLs: connectURLs, transport: WebConnectTransport(allowedURLs: connectURLs),
+            reports: self.host.reports, inspector: inspector)
+        commandRoutes += connect.all
+        commandRoutes += TableRoutes(tables).all.map(\.inTurns)
+        if takesCommands {
+            let router = Router(node: node, routes: commandRoutes + records.groupReads.map(\.inTurns))
+            CommandExchange.serve(on: self.host.calls, with: router, clients: try self.clients())
+        }
+        guard self.host.configuration.management.isEnabled else { return }
+        var routes = AdministrationRoutes.all(reports: self.host.reports, notes: inspector)
+        routes += SessionRoutes.all + commandRoutes
+        let settings = self.host.configuration.settings
+        let instances = ConsumerInstances(
+            clients: try self.clients(), control: self.host.platform.control,
+            countMax: settings.int("apus.rest.consumer.instances.max"),
+            idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))), metrics: self.host.metrics)
+        let memory = self.host.configuration.memory
+        let threads = SearchThreads(
+            fetchedBytes: memory[.httpFetches], matchBytes: memory[.httpMatches], virtual: virtual)
+        routes += records.all(with: self.add(instances), threads: threads)
+        try self.addManagementServer(Router(node: node, routes: routes))
+    }
+
+    private mutating func addInspector() throws(StartError) -> InspectorService {
+        let (host, clients) = (self.host, try self.clients())
+        if let environment = self.makeEnvironment?() {
+            return self.add(InspectorService(on: host, clients: clients, environment: environment))
+        }
+        let sampler = try NodeSampler(
+            configuration: host.configuration, platform: host.platform, metrics: host.metrics,
+            broker: BrokerSampler(
+                replication: host.replication, metadata: host.metadata, traffic: host.meters.traffic,
+                coordinators: host.coordinators, store: host.store, reports: host.reports,
+                metrics: host.metrics))
+        let environment = try InspectorParts.Environment(
+            configuration: host.configuration, clusterID: host.clusterID, sampler: sampler, reports: host.reports,
+            metadata: host.metadata, platform: host.platform, loop: clients.loop, log: host.logs.logger("inspection"))
+        let inspector = self.add(InspectorService(on: host, clients: clients, environment: environment))
+        if let store = host.platform.objectStore {
+            let pace = Pace(interval: host.configuration.inspection.interval)
+            inspector.add(
+                local: StoreProbe(
+                    store, broker: host.configuration.nodeID, replication: host.replication, pace: pace,
+                    loop: clients.loop, metrics: host.metrics))
+        }
+        return inspector
+    }
+
+    private mutating func addMetering(_ leases: LeaseDriver, _ inspector: InspectorService) throws(StartError) {
+        let host = self.host
+        inspector.add(ThroughputChecks(leases: leases, pace: Pace(interval: host.configuration.inspection.interval)))
+        self.add(
+            LedgerDriver(
+                replication: host.replication, meter: host.meters.usage, leases: leases, inspector: inspector,
+                loop: try self.clients().loop,
+                control: host.platform.control, process: host.platform.seed >> 32, metrics: host.metrics,
+                tables: host.tables))
+    }
+
+    private mutating func addMirrors(_ inspector: InspectorService?, _ schemas: RegistryAccess) throws(StartError)
+        -> [Route]
+    {
+        let host = self.host
+        let mirrors = Mirrors(
+            configuration: host.configuration, metadata: host.metadata, calls: host.calls, clients: try self.clients(),
+            platform: host.platform
+        ) {
+            await schemas.catchUp()
+            return schemas.copy
+        }
+        let service = try MirrorService(
+            mirrors, ownClientID: InspectionWriter.clientID(of: host.incarnationID), replication: host.replication,
+            metrics: host.metrics
+        ) { () throws(StartError) in
+            self.add(
+                ServiceClients(on: try self.addLoop("mirror"), configuration: host.configuration, peers: host.peers))
+        }
+        if let service {
+            self.add(service)
+            inspector?.add(local: service.findings(pace: Pace(interval: host.configuration.inspection.interval)))
+        }
+        return MirrorRoutes(mirrors, seed: ~host.platform.seed).all
+    }
+
+    /// Nil without an object store.
+    private func makeTableMonitor(_ inspector: InspectorService?) -> TableMonitor? {
+        let host = self.host
+        guard let tables = host.tables else { return nil }
+        let monitor = TableMonitor(
+            tables: tables, metadata: host.metadata, calls: host.calls,
+            pace: Pace(interval: host.configuration.inspection.interval), metrics: host.metrics)
+        inspector?.add(monitor)
+        return monitor
+    }
+
+    private mutating func addManagementServer(_ router: Router) throws(StartError) {
+        let host = self.host
+        let charge = TableCharge(meters: host.meters, throttle: host.throttle, clientID: ServiceClients.userClientID)
+        let catalog: IcebergCatalog? = host.tables.map {
+            IcebergCatalog(
+                tables: $0, metadata: host.metadata, charge: charge, log: host.logs.logger("management"),
+                metrics: host.metrics)
+        }
+        let content = ManagementServer.Content(router: router, catalog: catalog, clients: try self.clients())
+        let loop = try self.addLoop("management")
+        self.add(
+            try ManagementServer(
+                configuration: host.configuration, network: loop.network, kafka: host.platform.dataNetwork,
+                security: host.security, credentials: ScramCredentials(metadata: host.metadata, tokens: host.tokens),
+                access: host.access, calls: host.calls, metadata: host.metadata, content: content,
+                log: host.logs.logger("management"), metrics: host.metrics))
+    }
+
+    @discardableResult
+    private mutating func add<Component: NodeComponent>(_ component: Component) -> Component {
+        self.components.append(component)
+        return component
+    }
+
+    private mutating func addLoop(_ name: String) throws(StartError) -> ServiceLoop {
+        do {
+            let loop = try self.makeLoop(name)
+            self.host.metrics.registerStalls(of: loop)
+            return self.add(try ServiceLoop(loop, beside: self.host.platform.dataNetwork))
+        } catch {
+            throw StartError(.system, "cannot create the node's threads: \(error)")
+        }
+    }
+
+    /// The Kafka clients of all services, with their loop. Created on first use.
+    private mutating func clients() throws(StartError) -> ServiceClients {
+        if let clients = self.sharedClients { return clients }
+        let loop = try self.addLoop("service")
+        let clients = self.add(ServiceClients(on: loop, configuration: self.host.configuration, peers: self.host.peers))
+        self.sharedClients = clients
+        return clients
+    }
+}

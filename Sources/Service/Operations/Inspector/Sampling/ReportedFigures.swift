@@ -1,0 +1,68 @@
+package import Broker
+import Core
+package import Inspection
+package import Metadata
+
+/// What the brokers' reports tell an inspection.
+package struct ReportedFigures: Sendable {
+    var groups: GroupsView
+    /// The sum of a topic's end offsets; nil if a leader has not reported.
+    var endOffsets: @Sendable (TopicImage) -> Int64? = { _ in nil }
+
+    package init(groups: GroupsView) { self.groups = groups }
+
+    /// Asks all brokers.
+    package init(collecting reports: ReportKeeper, image: MetadataImage) async {
+        let figures = await reports.collect()
+        let coordinators = Set((image.topic(named: InternalTopic.offsets)?.partitions ?? []).map(\.leader))
+        let isComplete = !coordinators.contains(.none) && coordinators.isDisjoint(with: figures.report.missingBrokers)
+        self.groups = GroupsView(figures.groups.map(GroupsView.Group.init), isComplete: isComplete)
+        self.endOffsets = { topic in
+            let ends = topic.partitionIndexes.compactMap {
+                figures.partition(TopicIDPartition(topicID: topic.id, partition: $0))?.end
+            }
+            return ends.count == topic.partitions.count ? ends.reduce(0) { $0 &+ $1.rawValue } : nil
+        }
+    }
+}
+
+extension GroupsView.Group {
+    package init(_ summary: GroupSummary) {
+        self.init(id: summary.id, positions: summary.positions.map { GroupsView.Position($0) })
+        self.isQueue = summary.isQueue
+        self.isConnect = summary.protocolType == "connect"
+        self.isReady = summary.state != "NotReady"
+        (self.members, self.rebalances) = (summary.members, summary.rebalances)
+        self.lastRebalance = summary.lastRebalance.map { $0.reason.isEmpty ? $0.cause : "\($0.cause) (\($0.reason))" }
+        self.hasAllPositions = summary.hasAllPositions
+        self.leftTopics = Set(summary.leftTopics)
+    }
+}
+
+extension GroupsView.Position {
+    fileprivate init(_ position: GroupPositionLag) {
+        self.init(partition: position.partition, committed: position.committed, unread: GroupsView.Unread(position))
+        self.delivery = position.delivery.map {
+            GroupsView.Delivery(
+                inFlightCount: $0.inFlightCount, finishedCount: $0.finishedCount, stalledFor: $0.stalledFor)
+        }
+        self.delivery?.keptCount = position.delivery?.givenUp?.count ?? 0
+        if let jobs = position.delivery?.jobs, let topic = jobs.letterTopic,
+            jobs.letterWait != nil || jobs.letterProblem != nil
+        {
+            self.delivery?.letters = (jobs.awaitingLetterCount, jobs.letterWait, topic, jobs.letterProblem)
+        }
+    }
+}
+
+extension GroupsView.Unread {
+    fileprivate init?(_ position: GroupPositionLag) {
+        guard let log = position.log, let records = position.lag.records else { return nil }
+        self.init(records: records, bytes: position.lag.bytes, milliseconds: position.lag.milliseconds)
+        (self.logStart, self.end) = (log.start, log.end)
+        self.openTransaction = log.stableEnd < log.end ? log.stableEnd : nil
+        self.retainedFrom = log.retainedFrom
+        self.bytesAfterSegment = log.bytesAfterSegment
+        if case .data(let time) = log.first, time >= 0 { self.firstAt = time }
+    }
+}

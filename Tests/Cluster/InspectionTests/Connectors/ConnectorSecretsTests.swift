@@ -1,0 +1,151 @@
+import Core
+import Inspection
+import Testing
+
+struct ConnectorSecretsTests {
+    private func config(_ values: [String: String?]) -> ConnectorConfig {
+        var config: ConnectorConfig = ["connector.class": .string("a.Sink")]
+        for (key, value) in values { config[key] = value.map { JSONValue.string($0) } ?? JSONValue.null }
+        return config
+    }
+
+    /// Each plugin but `a.Unknown` defines `pin` as a password.
+    private func secrets(_ values: [String: String?]) -> ConnectorSecrets {
+        let config = self.config(values)
+        var definitions: [ConnectorSecrets.Plugin: [JSONValue]] = [:]
+        for plugin in ConnectorSecrets.plugins(of: config).values where plugin.name != "a.Unknown" {
+            definitions[plugin] = [JSONValue.object(["name": .string("pin"), "type": .string("PASSWORD")])]
+        }
+        return ConnectorSecrets(config, definitions: definitions)
+    }
+
+    @Test("a secret is known by its type, its key or its place in a value, and is removed from messages")
+    func hidden() {
+        let cases: KeyValuePairs<String, String> = [
+            "pin": "hunter2", "aws.Secret.key": "hunter2", "sasl.jaas.config": #"M required password="hunter2";"#,
+            "url": "x://u:hunter2@h/d", "url": "x://u:hunter%32@h", "url": "jdbc:x://h:1/d?user=u&password=hunter2&a=b",
+            "url": "jdbc:oracle:thin:u/hunter2@h", "url": "x://${dir:/s:user}:hunter2@h",
+            "dsn": "Server=h;Pwd={hunter2}",
+            "headers": "Authorization: Bearer hunter2", "json": #"{"a": 1, "private_key": "hunter2"}"#,
+            "pin": "first\nhunter2", "oauth2.token.url": "https://h/t?client_secret=hunter2",
+            "url": "https://hooks.example/services/T0/hunter2", "url": "https://h?k=hunter2", "dsn": "x://hunter2@h/1",
+            "url": "https://hunter2:@h", "url": "https://hunter2:x-oauth-basic@h",
+            "http.cookie": "hunter2", "headers": "Cookie: hunter2", "s3.sse.key": "hunter2",
+            "headers": "Accept: a, X-Auth: hunter2",
+        ]
+        for (key, value) in cases {
+            let secrets = self.secrets([key: value])
+            #expect(secrets.hidden == [key], "\(value)")
+            let expected = value.contains("$") ? ConnectorSecrets.withheld : "bad [hidden]!"
+            #expect(secrets.shown(message: "bad hunter2!") == expected, "\(value)")
+        }
+    }
+
+    @Test("references and ordinary values are shown")
+    func shown() {
+        let secrets = self.secrets([
+            "pin": "${dir:/secrets:pin}", "url": "x://u:${dir:/s:password}@h", "table": "${topic}", "password": "",
+            "server": "https://token.example:8443/,https://b", "key.converter": "a.Converter",
+            "basic.auth.credentials.source": "USER_INFO", "s3.credentials.provider.class": "a.B",
+            "oauth2.token.url": "https://h", "connection.url": "jdbc:x://h:1/shop?user=u",
+        ])
+        #expect(secrets.shown == secrets.config)
+        #expect(secrets.referring == ["pin", "url"])
+    }
+
+    @Test("each plugin's definitions apply to its keys, and a plugin without definitions shows nothing")
+    func plugins() {
+        let nested = self.secrets([
+            "transforms.a.type": "a.Mask", "transforms.a.pin": "1", "transforms.a.target.type": "Date",
+            "value.converter": "a.Unknown", "value.converter.x": "2",
+        ])
+        #expect(nested.hidden == ["transforms.a.pin", "value.converter.x"])
+        let unknown = self.secrets(["connector.class": "a.Unknown", "topics": "t", "apus.tasks.max": "2", "host": "h"])
+        #expect(unknown.hidden == ["host"])
+    }
+
+    @Test("a missing plugin is named, whatever the config hides", arguments: ["a", "${dir:/s:pin}"])
+    func missingPlugin(pin: String) {
+        let secrets = self.secrets(["connector.class": "a.Unknown", "pin": pin])
+        let trace = "a.ConnectException: Failed to find any class that implements Connector and which name matches"
+        let reason = "the worker has no connector class 'a.Unknown'; install it, or see 'apus connectors plugins'"
+        #expect(secrets.shown(trace: trace) == "a.ConnectException: \(reason)")
+    }
+
+    @Test("overlapping secrets leave no rest, and a message that is too costly to search is hidden")
+    func overlaps() {
+        #expect(self.secrets(["pin": "abcd", "token": "cdef"]).shown(message: "<abcdef>") == "<[hidden]>")
+        let long = String(repeating: "a", count: 1000)
+        #expect(self.secrets(["pin": long + "b"]).shown(message: long) == "[hidden]")
+    }
+
+    @Test("a trace loses known secrets, and all messages if the config has a reference")
+    func traces() {
+        let trace = "a.TaskException\n\tat a.B.c(B.java:1)\nCaused by: a.SQLException: bad hunter2\nagain hunter2"
+        let start = "a.TaskException\n\tat a.B.c(B.java:1)\nCaused by: a.SQLException: "
+        let known = self.secrets(["pin": "hunter2"]).shown(trace: trace)
+        #expect(known == "\(start)bad [hidden]\nagain [hidden]")
+        #expect(ConnectorSecrets.cause(in: known) == "a.SQLException: bad [hidden]")
+        #expect(self.secrets(["pin": "${dir:/s:pin}"]).shown(trace: trace) == "\(start)\(ConnectorSecrets.withheld)")
+    }
+
+    @Test("the validation of one key does not show the secret of another", arguments: ["hunter2", "${dir:/s:pin}"])
+    func validation(pin: String) throws {
+        let plain = "Invalid value x for configuration port: Not a number of type INT"
+        let text = """
+            {"error_count": 3, "configs": [
+              {"value": {"name": "pin", "value": "[hidden]"}},
+              {"value": {"name": "url", "value": "h/hunter2", "recommended_values": ["h/hunter2"]}},
+              {"value": {"name": "port", "errors": [
+                "\(plain)", "no login with hunter2", "Invalid value x for configuration port: refuses hunter2"]}}]}
+            """
+        let response = try JSONValue(parsing: Array(text.utf8))
+        let shown = self.secrets(["pin": pin, "port": "x"]).shown(validation: response)
+        #expect(!shown.text.contains("hunter2"))
+        #expect(shown.text.contains(plain))
+        #expect(shown["error_count"]?.integer == 3)
+    }
+
+    @Test("offsets show no present, referenced or earlier secret, and cannot be stored with a mark")
+    func offsets() throws {
+        let text = #"[{"kafka_topic":"t","table":"b","at":7},"hunter2","x://u:old@h",{"h/hunter2":1},"log.3"]"#
+        let start = #"[{"kafka_topic":"t","table":"b","at":7},"[hidden]","[hidden]","[hidden]","#
+        let offsets = try JSONValue(parsing: Array(text.utf8))
+        #expect(ConnectorSecrets.refusal(ofOffsets: offsets) == nil)
+        for (pin, last) in [("hunter2", "log.3"), ("${dir:/s:pin}", "[hidden]")] {
+            let shown = self.secrets(["pin": pin, "tables": "a, b"]).shown(offsets: offsets)
+            #expect(shown.text == "\(start)\"\(last)\"]")
+            #expect(ConnectorSecrets.refusal(ofOffsets: shown) != nil)
+        }
+    }
+
+    @Test("a stored secret is kept only while nothing but the tasks changes", arguments: [false, true])
+    func keeping(isPatch: Bool) {
+        let stored = self.secrets(["host": "a", "pin": "1"])
+        func change(_ values: [String: String?]) -> ConnectorChange {
+            ConnectorChange(self.config(values), isPatch: isPatch, stored: stored, group: nil)
+        }
+        #expect(change(["host": "a", "pin": nil]).config == stored.config)
+        let scaled = change(["host": "a", "pin": nil, "tasks.max": "2", "apus.tasks.max": "4"])
+        #expect(scaled.patch.text == #"{"apus.tasks.max":"4","tasks.max":"2"}"#)
+        #expect(scaled.problems.isEmpty)
+        let moved = change(["host": "b", "pin": nil])
+        #expect(moved.problems == ["pin": "is secret, and must be given again because host changes"])
+        #expect(moved.config == self.config(["host": "b"]))
+        #expect(change(["host": "b", "pin": "1"]).problems.isEmpty)
+        // Only a patch would keep a secret that it does not name.
+        #expect(change(["host": "b"]).problems.isEmpty != isPatch)
+    }
+
+    @Test("only a new sink gets a group, and no change takes it away")
+    func groups() {
+        func group(after stored: [String: String?]?) -> String? {
+            let secrets = stored.map { self.secrets($0) }
+            let change = ConnectorChange(self.config(["topics": "t"]), isPatch: false, stored: secrets, group: "new")
+            return change.config[ConnectorChange.groupKey]?.string
+        }
+        #expect(group(after: nil) == "new")
+        #expect(group(after: ["topics": "t"]) == nil)
+        #expect(group(after: [ConnectorChange.groupKey: "old"]) == "old")
+    }
+}

@@ -1,0 +1,50 @@
+import Schemas
+import Testing
+import Wire
+
+@Suite struct SearchTests {
+    private static let order = Result { try ProtobufSchema(Samples.proto3) }
+
+    @Test(
+        "A path has declared names or JSON names, and exact keys",
+        arguments: [
+            (#"note_text == "a""#, true), (#"noteText == "a""#, true), ("account == 7 and acct == 7", true),
+            ("lines.a_b.count == 2", true), ("lines.aB.count == 2", false), ("extra.a_b == 1", true),
+            (#"any.note_text == "b""#, true), (#"any."@type" contains "Order""#, true), ("deltas == 2", true),
+            ("id == 0", true), ("paid == false", false), ("next.id == 0", false), ("odds != null", false),
+            ("id == 1 or not paid == true", true), (#"at > "2026-01-01T00:00:00Z""#, true),
+        ])
+    func paths(condition: String, holds: Bool) throws {
+        let schema = try Self.order.get()
+        let payload = try schema.payload(
+            """
+            {"noteText":"a","acct":7,"lines":{"a_b":{"count":2}},"deltas":[1,2],"extra":{"a_b":1},
+            "any":{"@type":"/shop.Order","noteText":"b"},"at":"2026-01-01T00:00:00.5Z"}
+            """)
+        #expect(try schema.holds(try FieldCondition(condition), in: ByteSlice(payload), as: .first) == holds)
+    }
+
+    @Test(
+        "Decimals, money and dates are compared as values, and by their parts",
+        arguments: [
+            ("total < 100", false), ("total == 125.94", true), ("total != 125.94", false), ("total.scale == 2", true),
+            ("price == 9.5", true), ("price.units == 9", true), (#"day > "2026-12-31""#, true),
+            ("day.year == 2027", true), ("rate == 0", false), ("total < 125.94000000000000000001", true),
+        ])
+    func logicalValues(condition: String, holds: Bool) throws {
+        let schema = try ProtobufSchema(Samples.logical)
+        let payload = try schema.payload(
+            """
+            {"total":{"value":"MTI=","scale":2},"price":{"units":9,"nanos":500000000},
+            "day":{"year":2027,"month":1,"day":4}}
+            """)
+        #expect(try schema.holds(try FieldCondition(condition), in: ByteSlice(payload), as: .first) == holds)
+    }
+
+    @Test("A search reports damage outside the field that it compares")
+    func damagedRecord() throws {
+        let condition = try FieldCondition("id == 1")
+        let payload = ByteSlice(hex("08 01 4a 01 08"))
+        #expect(failure { try Self.order.get().holds(condition, in: payload, as: .first) }?.code == .invalidData)
+    }
+}
