@@ -278,3 +278,32 @@ def test_a_restore_commits_a_transaction_everywhere_if_one_partition_has_its_com
             wait_until(lambda: (debit.latest(), credit.latest()) == (end, 2), 20, "no transaction is open")
             assert read(new, debit.topic) == ([] if marker in ("abort", "later commit") else [b"debit"])
             assert read(new, credit.topic) == ([b"credit"] if marker == "commit" else [])
+
+
+@pytest.mark.parametrize("is_partial", [True, False])
+def test_a_restore_tells_a_partial_commit_from_the_next_transaction_in_the_same_epoch(apus, tmp_path, is_partial):
+    with new_node(apus, tmp_path, None, "apus.cloud.backup.interval.ms=100").start() as old:
+        debit = Transactional(old, new_topic(old, CLOUD | {"segment.ms": "100", "local.retention.ms": "1"}))
+        debit.initialize()
+        credit = copy.copy(debit)
+        credit.topic = new_topic(old, CLOUD)
+        assert debit.add(debit.topic, credit.topic) == {debit.topic: NONE, credit.topic: NONE}
+        assert (debit.produce(b"debit", version=11), credit.produce(b"credit", version=11)) == (NONE, NONE)
+        assert debit.end(True, version=4) == NONE
+        wait_until(lambda: (debit.latest(), credit.latest()) == (2, 2), 20, "both markers are stored")
+        if not is_partial:
+            assert credit.add(credit.topic) == {credit.topic: NONE} and credit.produce(b"next", 1, version=11) == NONE
+        old.await_cold(debit.topic, 2)
+        old.stop(signal.SIGKILL)
+        if is_partial:
+            # The marker of the debit is also in a segment, so only the credit loses its marker.
+            with_markers = [path for path in old.store.glob("streams/*/*") if b"apus.commit" in path.read_bytes()]
+            assert with_markers
+            for path in with_markers:
+                path.unlink()
+
+        with StoreNode(apus, tmp_path / "new", old.store, prefix=old.prefix) as new:
+            new.cloud("restore", "--brokers", "0")
+            debit.cluster = credit.cluster = new.start()
+            wait_until(lambda: credit.latest() == (2 if is_partial else 4), 20, "no transaction is open")
+            assert (read(new, debit.topic), read(new, credit.topic)) == ([b"debit"], [b"credit"])

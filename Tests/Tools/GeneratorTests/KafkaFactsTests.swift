@@ -9,8 +9,8 @@ import Testing
 struct KafkaFactsTests {
     /// APIs whose version 0 was early access and has been removed.
     private static let withoutZero: ClosedRange<Int16> = 76...79
-    /// Tagged fields that no release of Kafka has: one of Apus, and one that Kafka added after 4.4.
-    private static let furtherTags: Set = ["CommitTimeMs", "LastProducerEpoch"]
+    /// Tagged fields that no release of Kafka has: those of Apus, and one that Kafka added after 4.4.
+    private static let furtherTags: Set = ["CommitTimeMs", "FingerprintSum", "IsQuery", "LastProducerEpoch"]
 
     private static func ours() throws -> [String: MessageDefinition] {
         var messages: [String: MessageDefinition] = [:]

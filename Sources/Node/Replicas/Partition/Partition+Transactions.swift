@@ -69,6 +69,24 @@ extension Partition {
         return image.owesCommit(of: producer.id, epoch: entry.epoch, to: self.id.topicID)
     }
 
+    /// The fingerprint of the records that a commit marker would commit, or 0 if there are none.
+    ///
+    /// - Returns: nil if this replica does not lead, or if a crash could change the result.
+    package func fingerprint(of producer: TransactionalProducer, coordinatorEpoch: Int32) -> Int64? {
+        self.withState { state -> Int64? in
+            guard state.replica.isLeader else { return nil }
+            let producers = state.log.producerStates
+            // A deposed coordinator would find a later transaction.
+            guard let entry = producers[producer.id], entry.epoch == producer.epoch,
+                entry.coordinatorEpoch <= coordinatorEpoch
+            else { return 0 }
+            guard let first = entry.transactionFirstOffset else {
+                return producers.mayHaveUnreplicatedMarker(of: producer.id) ? nil : 0
+            }
+            return first < state.replica.highWatermark ? CommitProof.fingerprint(of: self.id, firstOffset: first) : nil
+        }
+    }
+
     /// The transactions of a mirror are ended by its source.
     private func oldestTransaction(if isWanted: (ProducerStateTable, _ wasBinned: Bool) -> Bool) -> LateTransaction? {
         self.withState { state in

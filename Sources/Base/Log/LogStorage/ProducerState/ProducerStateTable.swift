@@ -88,6 +88,12 @@ extension ProducerStateTable {
     /// The start of the first transaction whose marker is not replicated; nil if there is none.
     var firstUnreplicatedOffset: Offset? { self.unreplicated.firstOffset }
 
+    /// Whether the marker after the producer's last records may still be unreplicated.
+    package func mayHaveUnreplicatedMarker(of id: ProducerID) -> Bool {
+        guard let first = self.unreplicated.firstOffset, let entry = self.producers[id] else { return false }
+        return first <= entry.lastOffset
+    }
+
     /// The producer of the first transaction without a marker.
     package var firstUndecidedProducer: ProducerID? { self.ongoing.first?.producerID }
 

@@ -12,6 +12,8 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
     public static var flexibleVersions: PartialRangeFrom<Int16> { 1... }
 
     public var markers: [WritableTxnMarker] = []
+    /// Versions 1+.
+    public var isQuery: Bool = false
 
     public init() {}
 
@@ -29,7 +31,15 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             throw reader.failure(.unexpectedNull)
         }
         if flexible {
-            try reader.skipTaggedFields()
+            var tagged = try reader.readTaggedFields()
+            while let tag = try reader.nextTaggedField(&tagged) {
+                switch tag {
+                case 10000:
+                    self.isQuery = try reader.readBoolean()
+                default:
+                    try reader.skipTaggedField(tagged)
+                }
+            }
         }
     }
 
@@ -41,7 +51,14 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             element.encode(into: &writer, version: version)
         }
         if flexible {
-            writer.writeUnsignedVarint(0)
+            var taggedFieldCount: UInt32 = 0
+            if self.isQuery { taggedFieldCount += 1 }
+            writer.writeUnsignedVarint(taggedFieldCount)
+            if self.isQuery {
+                let start = writer.beginTaggedField(10000)
+                writer.writeBoolean(self.isQuery)
+                writer.endTaggedField(from: start)
+            }
         }
     }
 
@@ -55,6 +72,8 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
         public var transactionVersion: Int8 = 0
         /// Versions 1+.
         public var commitTimeMs: Int64 = -1
+        /// Versions 1+.
+        public var fingerprintSum: Int64 = -1
 
         public init() {}
 
@@ -83,6 +102,8 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
                     switch tag {
                     case 10000:
                         self.commitTimeMs = try reader.readInt64()
+                    case 10001:
+                        self.fingerprintSum = try reader.readInt64()
                     default:
                         try reader.skipTaggedField(tagged)
                     }
@@ -106,10 +127,16 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             if flexible {
                 var taggedFieldCount: UInt32 = 0
                 if self.commitTimeMs != -1 { taggedFieldCount += 1 }
+                if self.fingerprintSum != -1 { taggedFieldCount += 1 }
                 writer.writeUnsignedVarint(taggedFieldCount)
                 if self.commitTimeMs != -1 {
                     let start = writer.beginTaggedField(10000)
                     writer.writeInt64(self.commitTimeMs)
+                    writer.endTaggedField(from: start)
+                }
+                if self.fingerprintSum != -1 {
+                    let start = writer.beginTaggedField(10001)
+                    writer.writeInt64(self.fingerprintSum)
                     writer.endTaggedField(from: start)
                 }
             }

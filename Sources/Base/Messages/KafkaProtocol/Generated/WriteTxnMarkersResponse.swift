@@ -45,6 +45,8 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
     public struct WritableTxnMarkerResult: Sendable {
         public var producerId: ProducerID = 0
         public var topics: [WritableTxnMarkerTopicResult] = []
+        /// Versions 1+.
+        public var fingerprintSum: Int64 = -1
 
         public init() {}
 
@@ -62,7 +64,15 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
                 throw reader.failure(.unexpectedNull)
             }
             if flexible {
-                try reader.skipTaggedFields()
+                var tagged = try reader.readTaggedFields()
+                while let tag = try reader.nextTaggedField(&tagged) {
+                    switch tag {
+                    case 10000:
+                        self.fingerprintSum = try reader.readInt64()
+                    default:
+                        try reader.skipTaggedField(tagged)
+                    }
+                }
             }
         }
 
@@ -74,7 +84,14 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
                 element.encode(into: &writer, version: version)
             }
             if flexible {
-                writer.writeUnsignedVarint(0)
+                var taggedFieldCount: UInt32 = 0
+                if self.fingerprintSum != -1 { taggedFieldCount += 1 }
+                writer.writeUnsignedVarint(taggedFieldCount)
+                if self.fingerprintSum != -1 {
+                    let start = writer.beginTaggedField(10000)
+                    writer.writeInt64(self.fingerprintSum)
+                    writer.endTaggedField(from: start)
+                }
             }
         }
     }

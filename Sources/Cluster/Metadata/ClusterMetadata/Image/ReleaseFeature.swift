@@ -12,6 +12,8 @@ package enum ReleaseFeature {
     package static let reusedIDsLevel: Int16 = 5
     /// From this level on, a mirror appends a commit marker only when all partitions have the transaction.
     package static let stagedCommitsLevel: Int16 = 5
+    /// From this level on, a broker answers a query for the fingerprints of a commit. Earlier ones would write the markers.
+    package static let commitProofsLevel: Int16 = 5
 
     /// Whether a node with these features runs this release or a later one.
     package static func isCurrent(_ features: [String: FeatureRange]) -> Bool {

@@ -218,7 +218,9 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
 
 extension TransactionMarker {
     /// Encodes the marker as a control batch.
-    func batch(at time: Timestamp, scratch: CompressionScratch) throws(RecordError) -> LeaderBatch {
+    func batch(at time: Timestamp, proof: CommitProof? = nil, scratch: CompressionScratch) throws(RecordError)
+        -> LeaderBatch
+    {
         var options = RecordBatchBuilder.Options()
         options.producerID = self.producer.id
         options.producerEpoch = self.producer.epoch
@@ -227,8 +229,9 @@ extension TransactionMarker {
         options.isControl = true
         var builder = RecordBatchBuilder(options)
         builder.append(
-            control: self.isCommit ? .commit : .abort,
-            value: EndTransactionMarker(coordinatorEpoch: self.coordinatorEpoch).encoded, timestamp: time)
+            timestamp: time, key: (self.isCommit ? ControlRecordType.commit : .abort).key,
+            value: EndTransactionMarker(coordinatorEpoch: self.coordinatorEpoch).encoded,
+            headers: proof.map { [$0.header] } ?? [])
         return try LeaderBatch(sealing: builder, scratch: scratch)
     }
 }

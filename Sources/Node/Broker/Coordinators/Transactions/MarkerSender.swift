@@ -17,6 +17,7 @@ struct MarkerSender: Sendable {
     let services: CoordinatorServices
     let writer: MarkerWriter
     let queues: PeerQueues<MarkerBatch>
+    let fingerprintQueues: PeerQueues<FingerprintBatch>
     let producerIDs: ProducerIDBlocks
 
     private static let noteTimeout = Interval.seconds(5)
@@ -66,7 +67,7 @@ struct MarkerSender: Sendable {
     /// of offsets or in a tiered partition, and abort the rest.
     private func writeCloudFirst(_ markers: TransactionMarkers, _ image: MetadataImage, of shard: Shard) {
         let first = markers.isCommit ? markers.partitions.filter { image.isCloudTopic($0.topic) } : []
-        guard !first.isEmpty, first.count < markers.partitions.count else {
+        guard !first.isEmpty else {
             return self.write(markers, to: markers.partitions, image, of: shard) { Self.report($0, to: shard) }
         }
         let rest = markers.partitions.filter { !image.isCloudTopic($0.topic) }
@@ -76,21 +77,53 @@ struct MarkerSender: Sendable {
                 return Self.report(results + rest.map { markers.result(of: $0, .unreachable) }, to: shard)
             }
             Self.report(results, to: shard)
+            guard !rest.isEmpty else { return }
             shard.home.loop.execute {
                 var remaining = markers
                 remaining.partitions = rest
                 self.send(remaining, of: shard)
             }
         }
-        self.write(markers, to: first, image, of: shard) { results in
+        let collect: @Sendable ([MarkerResult]) -> Void = { results in
             for result in results { collected.add(result, at: first.partitioningIndex { $0 >= result.partition }) }
+        }
+        guard markers.transactionVersion < 2, first.count > 1, image.hasRelease(ReleaseFeature.commitProofsLevel) else {
+            return self.write(markers, to: first, image, of: shard, report: collect)
+        }
+        self.sumFingerprints(of: markers, in: first, image) { sum in
+            guard let sum else { return collect(first.map { markers.result(of: $0, .unreachable) }) }
+            shard.home.loop.execute {
+                self.write(markers, to: first, fingerprintSum: sum, image, of: shard, report: collect)
+            }
+        }
+    }
+
+    /// Asks the leaders which records the markers will commit, for their `CommitProof`.
+    ///
+    /// - Parameter completion: called on any thread, with nil if a leader does not tell.
+    private func sumFingerprints(
+        of markers: TransactionMarkers, in partitions: [TopicPartition], _ image: MetadataImage,
+        completion: @escaping @Sendable (Int64?) -> Void
+    ) {
+        let byLeader = Dictionary(grouping: partitions) { image.partition($0)?.leader ?? NodeID.none }
+        let sums = CollectedParts<Int64?>(count: byLeader.count) { sums in
+            completion(sums.contains(nil) ? nil : sums.compactMap { $0 }.reduce(0, &+))
+        }
+        for (index, (leader, partitions)) in byLeader.sorted(by: { $0.key < $1.key }).enumerated() {
+            let order = MarkerOrder(marker: TransactionMarker(markers), partitions: partitions)
+            let item = FingerprintBatch.Item(order: order) { sums.add($0, at: index) }
+            if leader == self.services.configuration.nodeID {
+                item.completion(self.writer.fingerprintSum(of: order))
+            } else if !self.fingerprintQueues.add(item, to: leader, image) {
+                item.completion(nil)
+            }
         }
     }
 
     /// - Parameter report: called with the results of each leader, on any thread.
     private func write(
-        _ markers: TransactionMarkers, to partitions: [TopicPartition], _ image: MetadataImage, of shard: Shard,
-        report: @escaping @Sendable ([MarkerResult]) -> Void
+        _ markers: TransactionMarkers, to partitions: [TopicPartition], fingerprintSum: Int64? = nil,
+        _ image: MetadataImage, of shard: Shard, report: @escaping @Sendable ([MarkerResult]) -> Void
     ) {
         var results: [MarkerResult] = []
         var byLeader: [NodeID: [TopicPartition]] = [:]
@@ -103,7 +136,8 @@ struct MarkerSender: Sendable {
         }
         for (leader, partitions) in byLeader.sorted(by: { $0.key < $1.key }) {
             let order = MarkerOrder(
-                marker: TransactionMarker(markers), partitions: partitions, time: markers.committedAt)
+                marker: TransactionMarker(markers), partitions: partitions, time: markers.committedAt,
+                fingerprintSum: fingerprintSum)
             let item = MarkerBatch.Item(order: order) { codes in
                 let results = zip(partitions, codes ?? partitions.map { _ in .networkException }).map {
                     partition, code in
@@ -152,17 +186,20 @@ enum MarkerBatch: PeerBatch {
         return items
     }
 
-    static func request(for items: [Item]) -> WriteTxnMarkersRequest {
+    static func request(for items: [Item]) -> WriteTxnMarkersRequest { self.request(writing: items.map(\.order)) }
+
+    static func request(writing orders: [MarkerOrder]) -> WriteTxnMarkersRequest {
         var request = WriteTxnMarkersRequest()
-        request.markers = items.map { item in
+        request.markers = orders.map { order in
             var marker = WriteTxnMarkersRequest.WritableTxnMarker()
-            marker.producerId = item.order.marker.producer.id
-            marker.producerEpoch = item.order.marker.producer.epoch
-            marker.transactionResult = item.order.marker.isCommit
-            marker.coordinatorEpoch = item.order.marker.coordinatorEpoch
-            marker.transactionVersion = Int8(clamping: item.order.marker.transactionVersion)
-            marker.commitTimeMs = item.order.time?.rawValue ?? -1
-            for partition in item.order.partitions {
+            marker.producerId = order.marker.producer.id
+            marker.producerEpoch = order.marker.producer.epoch
+            marker.transactionResult = order.marker.isCommit
+            marker.coordinatorEpoch = order.marker.coordinatorEpoch
+            marker.transactionVersion = Int8(clamping: order.marker.transactionVersion)
+            marker.commitTimeMs = order.time?.rawValue ?? -1
+            marker.fingerprintSum = order.fingerprintSum ?? -1
+            for partition in order.partitions {
                 if marker.topics.last?.name != partition.topic {
                     var topic = WriteTxnMarkersRequest.WritableTxnMarkerTopic()
                     topic.name = partition.topic

@@ -15,6 +15,8 @@ struct MarkerOrder: Sendable {
     var idleSince: Timestamp?
     /// The marker's timestamp; nil for the time of this broker.
     var time: Timestamp?
+    /// The sum for the marker's `CommitProof`; nil for a marker without one.
+    var fingerprintSum: Int64?
 }
 
 /// Appends transaction markers to the partitions of this broker.
@@ -41,6 +43,19 @@ struct MarkerWriter: Sendable {
             order.partitions.indices.map { ExpectedResults.Place(row: row, column: $0) }
         }
         self.write(orders, at: places[...], on: loop, results)
+    }
+
+    /// The sum of the fingerprints of what the order would commit; nil if a partition cannot tell now.
+    func fingerprintSum(of order: MarkerOrder) -> Int64? {
+        var sum: Int64 = 0
+        for name in order.partitions {
+            guard case .here(let partition) = self.replicas.replica(name),
+                let fingerprint = partition.fingerprint(
+                    of: order.marker.producer, coordinatorEpoch: order.marker.coordinatorEpoch)
+            else { return nil }
+            sum &+= fingerprint
+        }
+        return sum
     }
 
     /// The number of markers after which other requests on the loop are served. A request may have a million markers.
@@ -96,10 +111,15 @@ struct MarkerWriter: Sendable {
                     "outcome": LogValue(marker.isCommit ? "commit" : "abort"),
                 ])
         }
+        let proof = order.fingerprintSum.map { sum in
+            let fingerprint = partition.fingerprint(of: marker.producer, coordinatorEpoch: marker.coordinatorEpoch)
+            return CommitProof(fingerprint: fingerprint ?? 0, sum: sum)
+        }
         let confined = loop.confined
         let batch: LeaderBatch
         do {
-            batch = try marker.batch(at: order.time ?? self.services.clock.wall, scratch: confined.scratch)
+            batch = try marker.batch(
+                at: order.time ?? self.services.clock.wall, proof: proof, scratch: confined.scratch)
         } catch {
             return completed(.unknownServerError)
         }

@@ -17,6 +17,7 @@ package final class TransactionService: Sendable {
     let writer: MarkerWriter
     private let producerIDs: ProducerIDBlocks
     private let markerQueues: PeerQueues<MarkerBatch>
+    private let fingerprintQueues: PeerQueues<FingerprintBatch>
     private let additionQueues: PeerQueues<AdditionBatch>
 
     /// - Parameter writeToOffsets: appends a marker to a partition of `__consumer_offsets`.
@@ -27,9 +28,12 @@ package final class TransactionService: Sendable {
         self.producerIDs = producerIDs
         self.writer = MarkerWriter(services: services, replicas: replicas, writeToOffsets: writeToOffsets)
         self.markerQueues = PeerQueues(services: services, access: access, name: "transaction-markers")
+        self.fingerprintQueues = PeerQueues(services: services, access: access, name: "transaction-fingerprints")
         self.additionQueues = PeerQueues(services: services, access: access, name: "transaction-partitions")
         let sender = MarkerSender(
-            services: services, writer: self.writer, queues: self.markerQueues, producerIDs: producerIDs)
+            services: services, writer: self.writer, queues: self.markerQueues,
+            fingerprintQueues: self.fingerprintQueues,
+            producerIDs: producerIDs)
         let settings = services.configuration.settings
         self.shards = CoordinatorShards(
             topic: InternalTopic.transactions, services: services,
@@ -80,6 +84,7 @@ package final class TransactionService: Sendable {
     /// Closes the connections to other brokers.
     func stop() {
         self.markerQueues.stop()
+        self.fingerprintQueues.stop()
         self.additionQueues.stop()
     }
 }

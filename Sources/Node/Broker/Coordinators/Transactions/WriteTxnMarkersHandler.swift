@@ -8,7 +8,8 @@ import Serving
 /// broker.
 ///
 /// Version 1: flexible. 2: the transaction version of the coordinator. From version 2 on, a marker has its own producer
-/// epoch (KIP-1228). From version 1 on, a tag of Apus gives all markers of a commit one timestamp.
+/// epoch (KIP-1228). From version 1 on, tags of Apus give all markers of a commit one timestamp and a `CommitProof`, or
+/// make the request a query that writes nothing.
 struct WriteTxnMarkersHandler: Sendable {
     let services: CoordinatorServices
     let writer: MarkerWriter
@@ -29,8 +30,10 @@ struct WriteTxnMarkersHandler: Sendable {
                     isCommit: marker.transactionResult, coordinatorEpoch: marker.coordinatorEpoch,
                     transactionVersion: Int16(marker.transactionVersion)),
                 partitions: marker.hasProducer ? marker.partitions : [],
-                time: marker.commitTimeMs >= 0 ? Timestamp(marker.commitTimeMs) : nil)
+                time: marker.commitTimeMs >= 0 ? Timestamp(marker.commitTimeMs) : nil,
+                fingerprintSum: marker.fingerprintSum == -1 ? nil : marker.fingerprintSum)
         }
+        if message.isQuery { return request.respond(self.fingerprints(of: orders)) }
         let loop = self.services.loops.servingLoop(of: request.loop)
         self.writer.write(orders, on: loop) { [message] codes in
             let results = zip(message.markers, codes).map { marker, codes in
@@ -38,6 +41,17 @@ struct WriteTxnMarkersHandler: Sendable {
             }
             request.respond(Self.response(to: message, results))
         }
+    }
+
+    private func fingerprints(of orders: [MarkerOrder]) -> WriteTxnMarkersResponse {
+        var response = WriteTxnMarkersResponse()
+        response.markers = orders.map { order in
+            var result = WriteTxnMarkersResponse.WritableTxnMarkerResult()
+            result.producerId = order.marker.producer.id
+            result.fingerprintSum = self.writer.fingerprintSum(of: order) ?? -1
+            return result
+        }
+        return response
     }
 
     /// A marker without a producer ends no transaction, and Kafka cannot build its batch.
