@@ -125,7 +125,7 @@ compatibility:
 
 ## make soak     run a cluster with all features while clients come and go, and check that nothing grows; SOAK_MINUTES=60
 soak: setup release
-	APUS=.build/release/apus PYTHONPATH=Tests/Compatibility .local/venv/bin/python Tests/Soak/soak.py --minutes $${SOAK_MINUTES:-60}
+	APUS=.build/release/apus PYTHONPATH=Tests/Compatibility/support .local/venv/bin/python Tests/Soak/soak.py --minutes $${SOAK_MINUTES:-60}
 
 ## make demo     start three nodes on this machine, kill one, and check every record
 demo: program
@@ -180,7 +180,7 @@ check: setup
 ## make interfaces  add new commands, options, configs, metrics and API versions to Tests/Compatibility/interfaces.txt
 interfaces: setup
 	$(SWIFT) build --product apus
-	.local/venv/bin/python Tests/Compatibility/interfaces.py .build/debug/apus
+	.local/venv/bin/python Tests/Compatibility/support/interfaces.py .build/debug/apus
 	scripts/commands.py .build/debug/apus
 
 ## make mutants  check that each deliberate bug in Tests/Mutants makes its test fail

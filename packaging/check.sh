@@ -17,5 +17,5 @@ if [[ ! -x $tools/bin/kube-apiserver || ! -x $tools/bin/actionlint ]]; then
     micromamba create --yes --quiet --prefix "$tools" --channel conda-forge \
         kubernetes-helm kubernetes-server kubernetes-client etcd docker-compose actionlint
 fi
-PATH=$PATH:/usr/sbin KUBERNETES_TOOLS=$tools PYTHONPATH=Tests/Compatibility .local/venv/bin/python -m pytest -q \
+PATH=$PATH:/usr/sbin KUBERNETES_TOOLS=$tools PYTHONPATH=Tests/Compatibility/support .local/venv/bin/python -m pytest -q \
     -p no:cacheprovider -W ignore --timeout 1200 --tb short Tests/Packaging "${@:2}"

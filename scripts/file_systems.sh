@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs Tests/Compatibility/test_slow_disk.py with the log directories on a new file system. Needs root.
+# Runs Tests/Compatibility/storage/test_slow_disk.py with the log directories on a new file system. Needs root.
 #
 #   file_systems.sh ext4|xfs|tmpfs|overlay|full [ARGUMENT OF PYTEST...]
 #

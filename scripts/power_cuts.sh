@@ -5,5 +5,5 @@ set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 
 unshare --mount true || { echo "power cuts: this user may not mount file systems; run it as root" >&2; exit 1; }
-PYTHONPATH=Tests/Compatibility exec unshare --mount .local/venv/bin/python -m pytest -q -p no:cacheprovider -W ignore \
+PYTHONPATH=Tests/Compatibility/support exec unshare --mount .local/venv/bin/python -m pytest -q -p no:cacheprovider -W ignore \
     --timeout 900 --tb short Tests/Power "$@"

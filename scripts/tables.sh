@@ -5,5 +5,5 @@ set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 
 unset PYTHONDONTWRITEBYTECODE
-PYTHONPATH=Tests/Compatibility .local/readers/bin/python -m pytest -q -p no:cacheprovider -W ignore --timeout 900 --tb short \
+PYTHONPATH=Tests/Compatibility/support .local/readers/bin/python -m pytest -q -p no:cacheprovider -W ignore --timeout 900 --tb short \
     Tests/Tables "$@"

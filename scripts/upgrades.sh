@@ -5,5 +5,5 @@ set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 
 scripts/earlier_releases.sh
-PYTHONPATH=Tests/Compatibility .local/venv/bin/python -m pytest -q -p no:cacheprovider -W ignore --timeout 3600 --tb short \
+PYTHONPATH=Tests/Compatibility/support .local/venv/bin/python -m pytest -q -p no:cacheprovider -W ignore --timeout 3600 --tb short \
     Tests/Upgrades "$@"

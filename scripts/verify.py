@@ -80,7 +80,7 @@ def stores(scenarios: list[str], clients: str) -> Part:
     steps = {}
     for server in ("minio", "seaweedfs"):
         steps[f"{server}-tests"] = f"APUS_TEST_STORE={server} {clients} -k '{tests}'"
-        run = f".local/venv/bin/python Tests/Compatibility/s3_servers.py {server} {PROGRAM} chaos run --store s3://bucket/apus"
+        run = f".local/venv/bin/python Tests/Compatibility/support/s3_servers.py {server} {PROGRAM} chaos run --store s3://bucket/apus"
         steps |= {f"{server}-{kind}-{name}": f"{run} chaos/{name}.yaml --storage {kind} --report .local/chaos-{server}"
                   for kind in ("cloud", "tiered") for name in scenarios}
     return Part(steps, needs=("setup", "setup-stores", "release"))
@@ -91,7 +91,7 @@ def parts(sources: str) -> dict[str, Part]:
     scenarios = sorted(path.stem for path in ROOT.glob("chaos/*.yaml"))
     with_store = (ROOT / "chaos" / "with-store.txt").read_text(encoding="utf-8").split()
     clients = f"APUS={shlex.quote(str(ROOT / PROGRAM))} scripts/compatibility.sh -n 3"
-    files = sorted(path.name for path in ROOT.glob("Tests/Compatibility/test_*.py"))
+    files = sorted(path.name for path in ROOT.glob("Tests/Compatibility/**/test_*.py"))
     # A step has enough files to keep three processes busy.
     groups = [files[start:start + 15] for start in range(0, len(files), 15)]
     # Each commit has its own seeds.

@@ -25,7 +25,7 @@ CALM, BUSY = 12, 120
 CONFIGS = "apus.connect.allowed.urls=http://127.0.0.1:*\napus.inspection.interval.ms=4000\ngroup.initial.rebalance.delay.ms=0\n"
 SINK = {"connector.class": "Numbers$Sink", "topics": TOPIC, "record.ms": "20", "consumer.override.max.poll.records": "10",
         "tasks.max": "1", "apus.tasks.max": str(PARTITIONS), "apus.lag.target.seconds": "5"}
-PLUGIN = Path(__file__).resolve().parents[2] / "Tests/Compatibility/Numbers.java"
+PLUGIN = Path(__file__).resolve().parents[2] / "Tests/Compatibility/programs/Numbers.java"
 
 
 @contextlib.contextmanager

@@ -8,8 +8,7 @@ import pytest
 from confluent_kafka.admin import AdminClient
 
 # A failed assertion in a shared module shows its values too.
-pytest.register_assert_rewrite(*(path.stem for path in pathlib.Path(__file__).parent.glob("*.py")
-                                 if not path.stem.startswith(("test_", "conftest"))))
+pytest.register_assert_rewrite(*(path.stem for path in pathlib.Path(__file__).parent.glob("support/*.py")))
 
 from cluster import PROGRAM, ROOT, Cluster, free_port, guard, wait_until
 from roomy_disk import hide_used_space

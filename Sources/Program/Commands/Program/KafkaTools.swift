@@ -1,7 +1,7 @@
 import Configuration
 
 /// The options and actions of Kafka's tools that the commands do not declare: each is another name for one that they do, or
-/// is refused with what to use instead. `Tests/Compatibility/kafka-tools.txt` lists all options of the tools.
+/// is refused with what to use instead. `Tests/Compatibility/commands/kafka-tools.txt` lists all options of the tools.
 enum KafkaTools {
     private typealias Entries = [String: Counterparts.Counterpart]
 

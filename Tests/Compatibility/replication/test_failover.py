@@ -10,7 +10,7 @@ import pytest
 from cluster import free_port
 from tools import SOURCE_ADDRESS
 
-STOCK_CLIENT = Path(__file__).resolve().parents[2] / "Benchmarks/harness/stock_client.py"
+STOCK_CLIENT = Path(__file__).resolve().parents[3] / "Benchmarks/harness/stock_client.py"
 
 # Kafka's timeouts and those of the clients outlast the run, so only the early failover can end a pause before the fault.
 SCENARIO = """\

@@ -25,6 +25,7 @@ def hide_used_space():
     library.parent.mkdir(exist_ok=True)
     # Another run may have loaded the library, so its file must not change.
     draft = library.with_suffix(f".{os.getpid()}")
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", draft, pathlib.Path(__file__).with_suffix(".c")], check=True)
+    source = pathlib.Path(__file__).parents[1] / "programs" / "roomy_disk.c"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", draft, source], check=True)
     draft.replace(library)
     os.environ["LD_PRELOAD"] = f"{library} {preloaded}".strip()

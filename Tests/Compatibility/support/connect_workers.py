@@ -19,7 +19,7 @@ WORKER_CONFIGS = ["offset.flush.interval.ms=1000", "scheduled.rebalance.max.dela
 def install_plugins(folder):
     """The connectors of Numbers.java, and Kafka's file connectors."""
     subprocess.run(["javac", "-proc:none", "-cp", f"{kafka_home()}/libs/*", "-d", folder / "numbers",
-                    ROOT / "Tests" / "Compatibility" / "Numbers.java"], check=True)
+                    ROOT / "Tests" / "Compatibility" / "programs" / "Numbers.java"], check=True)
     for jar in kafka_home().glob("*/connect-file-*.jar"):
         (folder / jar.name).write_bytes(jar.read_bytes())
     return folder

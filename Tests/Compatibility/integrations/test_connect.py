@@ -61,7 +61,7 @@ def configure(name, configs):
 
 def test_connect_continues_at_its_offsets_after_a_restart(node, tmp_path):
     subprocess.run(["javac", "-proc:none", "-cp", JARS, "-d", tmp_path / "classes",
-                    ROOT / "Tests" / "Compatibility" / "Numbers.java"], check=True)
+                    ROOT / "Tests" / "Compatibility" / "programs" / "Numbers.java"], check=True)
     file = tmp_path / "numbers"
     file.touch()
     source = {"connector.class": "Numbers$Source", "topic": "numbers"}

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import pytest
 
-FEATURES = pathlib.Path(__file__).with_name("features.txt")
+FEATURES = pathlib.Path(__file__).parents[1] / "features.txt"
 # All tests of the collected files, including those that the options leave out.
 COLLECTED = pytest.StashKey[list]()
 

@@ -1,6 +1,6 @@
 """The interfaces that a program offers, in the notation of interfaces.txt. test_interfaces.py compares the two.
 
-    .local/venv/bin/python Tests/Compatibility/interfaces.py PROGRAM
+    .local/venv/bin/python Tests/Compatibility/support/interfaces.py PROGRAM
 
 adds the new interfaces of PROGRAM to the list, and never removes a line. `make interfaces` builds and runs this.
 """
@@ -25,7 +25,7 @@ from subscriptions import subscribe
 from topics import leader
 from wire import Wire, advertised
 
-LIST = pathlib.Path(__file__).resolve().parent / "interfaces.txt"
+LIST = pathlib.Path(__file__).resolve().parents[1] / "interfaces.txt"
 OPTION = re.compile(r"^  (?:(-\w),|   ) (--[\w-]+)( \S)?", re.MULTILINE)
 CONFIG = re.compile(r"^\| `([^`]+)` \|.*\| (\w+)[^|]*\|$", re.MULTILINE)
 SAMPLE = re.compile(r"^(\w+)\{(.*)\} ", re.MULTILINE)

@@ -10,14 +10,14 @@ GENERATIONS = {"0.9.0.1": OLD_CODECS, "0.10.2.2": OLD_CODECS, "0.11.0.3": OLD_CO
 
 
 class JavaClient:
-    """Java programs of this folder with the client library of a release."""
+    """Java programs of the folder `programs` with the client library of a release."""
 
     def __init__(self, release, folder, programs=("Generations",), libraries=()):
         self.folder = folder / release
         jars = ":".join(map(str, [*sorted((CLIENTS / release).glob("*.jar")), *libraries]))
         self.classes = f"{self.folder}/:{jars}"
         java("javac", "", "-nowarn", "-d", self.folder, "-cp", jars,
-             *(ROOT / "Tests" / "Compatibility" / f"{name}.java" for name in programs))
+             *(ROOT / "Tests" / "Compatibility" / "programs" / f"{name}.java" for name in programs))
 
     def run(self, brokers, *arguments):
         return java(self.classes, "Generations", brokers, *arguments).splitlines()

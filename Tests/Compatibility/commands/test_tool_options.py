@@ -34,12 +34,12 @@ def test_an_unknown_option_does_not_count_as_handled(apus):
 
 
 def test_the_list_has_each_tool_of_the_manual():
-    page = (pathlib.Path(__file__).parents[2] / "docs/commands.md").read_text()
+    page = (pathlib.Path(__file__).parents[3] / "docs/commands.md").read_text()
     assert sorted(set(re.findall(r"`kafka-([a-z-]+)`", page))) == TOOLS
 
 
 def test_the_manual_lists_every_command(apus):
-    script = pathlib.Path(__file__).parents[2] / "scripts/commands.py"
+    script = pathlib.Path(__file__).parents[3] / "scripts/commands.py"
     done = subprocess.run([script, apus, "--check"], capture_output=True, text=True, check=False, timeout=120 * PATIENCE)
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -15,7 +15,7 @@ import socket
 import struct
 import uuid
 
-SCHEMAS = pathlib.Path(__file__).resolve().parents[2] / "Sources" / "Base" / "Messages" / "KafkaProtocol" / "Schemas"
+SCHEMAS = pathlib.Path(__file__).resolve().parents[3] / "Sources" / "Base" / "Messages" / "KafkaProtocol" / "Schemas"
 NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "int64": ">q", "float64": ">d"}
 NO_ID = uuid.UUID(int=0)
 

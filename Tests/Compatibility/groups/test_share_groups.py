@@ -6,16 +6,16 @@ import json
 import shlex
 import subprocess
 import threading
-from pathlib import Path
 
 import pytest
-from cluster import KAFKA, kafka_home, kafka_tool, wait_until
+from cluster import KAFKA, ROOT, kafka_home, kafka_tool, wait_until
 from command_line import Shell
 from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
 from share_groups import QUICK, new_group, offsets, write
 from tools import SOURCE_ADDRESS, needs_kafka
 from topics import leader, new_topic
 
+WORKERS = ROOT / "Tests/Compatibility/programs/ShareWorkers.java"
 KILLS = """\
 summary: Each node is killed, with its leaders and coordinators.
 topics: [{ name: orders, partitions: 6 }]
@@ -29,7 +29,7 @@ quick_cluster = pytest.mark.parametrize("own_cluster", [QUICK], indirect=True, i
 @contextlib.contextmanager
 def java_workers(cluster, group, topic, *modes):
     """Yields the words of the lines that `ShareWorkers.java` has printed so far."""
-    command = ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{kafka_home()}/libs/*", Path(__file__).with_name("ShareWorkers.java")]
+    command = ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{kafka_home()}/libs/*", WORKERS]
     lines = []
     with subprocess.Popen([*command, cluster.plain, group, topic, *modes], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         reader = threading.Thread(target=lambda: lines.extend(map(str.split, process.stdout)))

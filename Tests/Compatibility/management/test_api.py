@@ -459,7 +459,7 @@ def fuzz(api, folder, *options):
     checks = "not_a_server_error,status_code_conformance,response_schema_conformance,unsupported_method"
     # nginx refuses a URL that is too long with a page of its own.
     checks += "" if is_proxied() else ",content_type_conformance"
-    environment = os.environ | {"SCHEMATHESIS_HOOKS": "api_fuzzing", "PYTHONPATH": str(pathlib.Path(__file__).parent),
+    environment = os.environ | {"SCHEMATHESIS_HOOKS": "api_fuzzing", "PYTHONPATH": str(ROOT / "Tests/Compatibility/support"),
                                 "CLUSTER_ID": api.v3.split("/")[-1]}
     done = subprocess.run(
         [TOOLS / "schemathesis", "run", f"{api.url}/apus/v1/openapi.json", "--auth", f"admin:{SECRETS['admin']}", "--checks", checks,

@@ -23,7 +23,7 @@ from kafka.protocol.admin import IncrementalAlterConfigsRequest
 from kafka_installation import kafka_home, kafka_launcher, kafka_tool_classes  # Tests import these from here.
 from wire import MetadataRequest, Wire
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 KAFKA = kafka_launcher()
 # The program to test: $APUS or the debug build.
 PROGRAM = pathlib.Path(os.environ.get("APUS", ROOT / ".build" / "debug" / "apus")).resolve()
@@ -349,7 +349,7 @@ class JavaMachine:
         self.process = subprocess.Popen(
             ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
              f"-Dlog4j2.configurationFile={home}/config/log4j2.properties", "-cp", f"{home}/libs/*",
-             str(ROOT / "Tests" / "Compatibility" / "KafkaTools.java")],
+             str(ROOT / "Tests" / "Compatibility" / "programs" / "KafkaTools.java")],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def run(self, words, seconds):

@@ -31,7 +31,7 @@ def output(node, *words):
 @needs_kafka
 def test_the_table_of_principal_rules_has_the_values_of_kafka():
     table = ROOT / "Tests/Base/ConfigurationTests/Fixtures/principal-rules-kafka-4.3.1.tsv"
-    program = ROOT / "Tests/Compatibility/PrincipalRules.java"
+    program = ROOT / "Tests/Compatibility/programs/PrincipalRules.java"
     out = subprocess.run(["java", "-cp", f"{KAFKA.parents[1]}/libs/*", program, table], capture_output=True, check=True)
     assert out.stdout == table.read_bytes()
 

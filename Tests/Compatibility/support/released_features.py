@@ -1,6 +1,6 @@
 """The schemas, tables, queues, streams groups, roles and mirrors of a release. test_released_features.py checks them.
 
-    .local/venv/bin/python Tests/Compatibility/released_features.py PROGRAM VERSION
+    .local/venv/bin/python Tests/Compatibility/support/released_features.py PROGRAM VERSION
 
 writes the archive of a release from 0.4.0 on to ReleasedData. As in released_store.py, the clock is shifted, and
 libapus-fault-clock.so must be in the directory of PROGRAM. The archive's shown.json has the last responses of the API.

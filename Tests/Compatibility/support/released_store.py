@@ -1,6 +1,6 @@
 """The object store and the `__apus_*` topics of a released version, with its nodes. test_released_store.py checks them.
 
-    .local/venv/bin/python Tests/Compatibility/released_store.py PROGRAM VERSION
+    .local/venv/bin/python Tests/Compatibility/support/released_store.py PROGRAM VERSION
 
 writes the archive of a release to ReleasedData. libapus-fault-clock.so must be in the directory of PROGRAM.
 

@@ -2,7 +2,7 @@
 
 `dynamic_configs.jsonl` has Kafka's error codes for each dynamic config at its bounds. To write it again:
 
-    KAFKA_HOME=... .local/venv/bin/python Tests/Compatibility/dynamic_configs.py
+    KAFKA_HOME=... .local/venv/bin/python Tests/Compatibility/support/dynamic_configs.py
 """
 
 import contextlib

@@ -10,7 +10,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from records import consume, produce
 
 # A file system in memory, as /tmp may be, cannot release pages.
-ON_DISK = Path(__file__).resolve().parents[2] / ".local"
+ON_DISK = Path(__file__).resolve().parents[3] / ".local"
 
 
 def cached_bytes(path):

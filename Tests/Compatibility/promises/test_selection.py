@@ -35,7 +35,7 @@ def test_every_feature_of_the_readme_has_an_entry():
 def test_every_entry_selects_a_test(pytestconfig):
     items = pytestconfig.stash[COLLECTED]
     # The command line may name only some files.
-    others = {path.name for path in FEATURES.parent.glob("test_*.py")} - {item.path.name for item in items}
+    others = {path.name for path in FEATURES.parent.rglob("test_*.py")} - {item.path.name for item in items}
     unused = [entry for entry in ENTRIES if entry.file not in others and not any(map(entry.selects, items))]
     assert unused == [], "these match no test, or only tests that are marked long"
 
@@ -62,7 +62,7 @@ def test_a_missing_tool_is_reported_and_fails_in_ci(tmp_path, ci, selected, stat
     (tmp_path / "test_two.py").write_text(
         "from tools import needs_kafka\n@needs_kafka\ndef test_kafka(): pass\ndef test_other(): pass\n")
     log = tmp_path / "skipped"
-    environment = os.environ | {"CI": ci, "KAFKA_HOME": "", "SKIPPED_LOG": str(log), "PYTHONPATH": str(FEATURES.parent),
+    environment = os.environ | {"CI": ci, "KAFKA_HOME": "", "SKIPPED_LOG": str(log), "PYTHONPATH": str(FEATURES.parent / "support"),
                                 "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     run = subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "outcomes", "-k", selected], cwd=tmp_path,
                          env=environment, capture_output=True, text=True, timeout=30 * PATIENCE, check=False)

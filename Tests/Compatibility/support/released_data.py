@@ -1,6 +1,6 @@
 """The data directories of a released version, which every later version must open. test_released_data.py checks them.
 
-    .local/venv/bin/python Tests/Compatibility/released_data.py PROGRAM VERSION
+    .local/venv/bin/python Tests/Compatibility/support/released_data.py PROGRAM VERSION
 
 writes the archive of a release to ReleasedData. An archive that is checked in is never written again. released_store.py
 writes a second one, with an object store and the topics of inspection, and released_features.py a third.
@@ -28,7 +28,7 @@ from records import read_to_end
 from transactional import Transactional
 from wire import MetadataRequest, Wire
 
-ARCHIVES = pathlib.Path(__file__).resolve().parent / "ReleasedData"
+ARCHIVES = pathlib.Path(__file__).resolve().parents[1] / "ReleasedData"
 NODES, KILLED = range(3), 2
 DATA = [f"{node}/data" for node in NODES]
 # The metadata log keeps the ports of the nodes that wrote it. These are below the range of `free_port`.

@@ -14,17 +14,17 @@ PAGES = ["disks.md", "groups.md", "installing.md", "migrating.md", "operating.md
          "repair-lost-quorum.md", "repair-node-start.md", "repair-store.md", "scaling.md", "storage.md", "tenants.md", "upgrading.md"]
 # Sections whose commands change the machine or need other software. These files test the same steps.
 ELSEWHERE = {
-    ("installing.md", "Installing"): "Compatibility/test_installation.py",
+    ("installing.md", "Installing"): "Compatibility/promises/test_installation.py",
     ("installing.md", "Package"): "Packaging/test_debian.py",
     ("installing.md", "Tarball"): "Packaging/test_bundles.py",
     ("installing.md", "Wheel"): "Packaging/test_bundles.py",
-    ("installing.md", "Source"): "Compatibility/test_installation.py",
+    ("installing.md", "Source"): "Compatibility/promises/test_installation.py",
     ("installing.md", "Image"): "Packaging/test_image.py",
     ("installing.md", "Compose"): "Packaging/test_image.py",
-    ("migrating.md", "With a mirror"): "Compatibility/test_mirror_sources.py",
-    ("migrating.md", "With MirrorMaker 2"): "Compatibility/test_connect.py",
-    ("migrating.md", "Kafka Connect"): "Compatibility/test_connect.py",
-    ("tenants.md", "Accounts for customers"): "Compatibility/test_accounts.py",
+    ("migrating.md", "With a mirror"): "Compatibility/integrations/test_mirror_sources.py",
+    ("migrating.md", "With MirrorMaker 2"): "Compatibility/integrations/test_connect.py",
+    ("migrating.md", "Kafka Connect"): "Compatibility/integrations/test_connect.py",
+    ("tenants.md", "Accounts for customers"): "Compatibility/limits/test_accounts.py",
 }
 TESTED = set()
 BOTH = ("dynamic", "static")
