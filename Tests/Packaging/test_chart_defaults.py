@@ -9,7 +9,7 @@ from cluster import free_port
 from command_line import Shell
 from hosts import attempt, succeed
 from secured import AUTHORIZER
-from single_node import Node, serving
+from single_node import SingleNode, serving
 
 CLOSED = ("SASL_PLAINTEXT", True)
 OPEN = ("PLAINTEXT", False)
@@ -95,7 +95,7 @@ def test_the_job_of_workers_revokes_a_prefix_and_keeps_a_right_granted_by_hand(a
             shell.run(" ".join(words[:words.index("--bootstrap-server")]).replace("/etc/apus/worker", str(tmp_path)))
 
     (tmp_path / "login").write_text("secret")
-    node = Node(apus, tmp_path, free_port(), [AUTHORIZER, "super.users=User:ANONYMOUS", "default.replication.factor=1", "min.insync.replicas=1"])
+    node = SingleNode(apus, tmp_path, free_port(), [AUTHORIZER, "super.users=User:ANONYMOUS", "default.replication.factor=1", "min.insync.replicas=1"])
     shell = Shell(apus, "-b", f"127.0.0.1:{node.port}")
     with serving(node):
         run_job("old.")

@@ -10,7 +10,7 @@ from proc_files import memory_bytes, thread_names
 from stores import call
 
 
-class Node(NamedTuple):
+class SampledNode(NamedTuple):
     name: str
     pid: int
     directory: Path
@@ -21,7 +21,7 @@ class Site(NamedTuple):
     """A cluster."""
 
     name: str
-    nodes: list[Node]
+    nodes: list[SampledNode]
     store: Path
 
 

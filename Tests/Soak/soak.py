@@ -17,7 +17,7 @@ from drills import Drill
 from mirrored import MirrorChurn
 from mirrors import Mirror
 from receivers import running_receivers
-from samples import Node, Site, sample
+from samples import SampledNode, Site, sample
 from soaked import running_clusters
 from steady import SteadyLoad
 from tenants import Tenants
@@ -64,9 +64,9 @@ THREADS_ON_DEMAND_MAX = 128
 
 
 def sites_of(cluster, source):
-    nodes = [Node(f"node {node}", process.pid, cluster.folder / str(node) / "data", cluster.port + 250 + node)
+    nodes = [SampledNode(f"node {node}", process.pid, cluster.folder / str(node) / "data", cluster.port + 250 + node)
              for node, process in cluster.processes.items()]
-    single = Node("source", source.process.pid, source.folder / "data", source.port + 250)
+    single = SampledNode("source", source.process.pid, source.folder / "data", source.port + 250)
     return [Site("cluster", nodes, cluster.folder / "store"), Site("source", [single], source.store)]
 
 

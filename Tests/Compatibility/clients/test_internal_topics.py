@@ -13,7 +13,7 @@ from kafka import KafkaAdminClient, TopicPartition
 from kafka.protocol.consumer import HeartbeatRequest, JoinGroupRequest, OffsetFetchRequest, SyncGroupRequest
 from kafka.protocol.metadata import FindCoordinatorRequest
 from proc_files import cpu_seconds
-from single_node import Node
+from single_node import SingleNode
 from transactional import Transactional
 from wire import MetadataRequest, Wire, batch, lead_or_none
 
@@ -40,7 +40,7 @@ def single(apus, tmp_path):
     nodes = []
 
     def start(*extra):
-        nodes.append(Node(apus, tmp_path, free_port(), [*SMALL, "offsets.topic.replication.factor=1", *extra]))
+        nodes.append(SingleNode(apus, tmp_path, free_port(), [*SMALL, "offsets.topic.replication.factor=1", *extra]))
         nodes[0].start()
         wait_until(lambda: lead_or_none(nodes[0].port), 20, f"the node serves; see {tmp_path}")
         return nodes[0]

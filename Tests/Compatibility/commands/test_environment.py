@@ -16,7 +16,7 @@ from command_line import command
 from kafka.protocol.consumer import OffsetCommitRequest
 from raw_connections import Raw
 from secured import AUTHORIZER
-from single_node import Node, secured_node, serving
+from single_node import SingleNode, secured_node, serving
 from tools import GSSAPI, KDC, needs, needs_kafka
 from wire import Wire
 
@@ -180,7 +180,7 @@ def ipv6():
 
 def wildcard_node(apus, folder, *lines, more=""):
     port = free_port()
-    return Node(apus, folder, port, [
+    return SingleNode(apus, folder, port, [
         f"listeners=PLAINTEXT://0.0.0.0:{port},CONTROLLER://127.0.0.1:{port + 1}{more.format(port=port)}",
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SIX:PLAINTEXT",
         f"advertised.listeners=PLAINTEXT://127.0.0.1:{port}{more.format(port=port)}", *lines])
@@ -216,7 +216,7 @@ ESCAPED = r"a\u001b[2J\r\nforged\u009b\u202e"
 
 @pytest.fixture(scope="module")
 def named(apus, tmp_path_factory):
-    with serving(Node(apus, tmp_path_factory.mktemp("named"), free_port(), [
+    with serving(SingleNode(apus, tmp_path_factory.mktemp("named"), free_port(), [
             AUTHORIZER, "super.users=User:ANONYMOUS", "offsets.topic.replication.factor=1",
             "offsets.topic.num.partitions=1"])) as node:
         yield node

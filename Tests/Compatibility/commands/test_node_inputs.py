@@ -14,7 +14,7 @@ from cluster import ROOT, free_port, kafka_tool, wait_until
 from command_line import command
 from kafka.protocol.admin import DescribeConfigsRequest, IncrementalAlterConfigsRequest
 from raw_connections import Raw
-from single_node import Node, secured_node, serving
+from single_node import SingleNode, secured_node, serving
 from tools import needs_kafka
 from wire import ApiVersionsRequest, Wire
 
@@ -108,7 +108,7 @@ def test_a_new_cluster_has_share_and_streams_groups_and_an_older_one_after_an_up
         return {feature.name for feature in answer.finalized_features}
 
     older = {"metadata.version", "eligible.leader.replicas.version", "group.version", "transaction.version"}
-    node = Node(apus, tmp_path, free_port(), [])
+    node = SingleNode(apus, tmp_path, free_port(), [])
     with serving(node):
         assert finalized(node.port) == older | {"share.version", "streams.version"}
     shutil.rmtree(tmp_path / "data")
@@ -141,7 +141,7 @@ def levels(port):
 def test_loggers_of_brokers_and_controllers_change_what_is_logged(apus, tmp_path):
     port = free_port()
     log = tmp_path / "server.log"
-    with serving(Node(apus, tmp_path, port, [f"apus.http.listener=127.0.0.1:{port + 2}"])):
+    with serving(SingleNode(apus, tmp_path, port, [f"apus.http.listener=127.0.0.1:{port + 2}"])):
         before = levels(port)
         assert set(before.values()) == {"INFO"} and {"root", "quorum", "kafka.controller"} <= set(before)
         for name, values, error in [("1", {"none": "INFO"}, 40), ("1", {"root": "LOUD", "http": "WARN"}, 40),
@@ -159,7 +159,7 @@ def test_loggers_of_brokers_and_controllers_change_what_is_logged(apus, tmp_path
 
 def test_a_listener_without_a_host_advertises_the_name_of_the_machine(apus, tmp_path):
     port = free_port()
-    with serving(Node(apus, tmp_path, port, [f"listeners=PLAINTEXT://:{port},CONTROLLER://127.0.0.1:{port + 1}"])):
+    with serving(SingleNode(apus, tmp_path, port, [f"listeners=PLAINTEXT://:{port},CONTROLLER://127.0.0.1:{port + 1}"])):
         assert f"broker 1 at {socket.gethostname()}" in run("kcat", "-L", "-b", f"127.0.0.1:{port}").stdout
 
 

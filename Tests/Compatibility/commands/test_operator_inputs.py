@@ -10,7 +10,7 @@ import threading
 import pytest
 from cluster import alter_broker, free_port, wait_until
 from command_line import Shell
-from single_node import Node, secured_node, serving
+from single_node import SingleNode, secured_node, serving
 
 
 def shell(node):
@@ -32,7 +32,7 @@ def test_a_higher_replication_factor_avoids_a_decommissioned_broker(own_cluster)
 
 def test_a_relative_log_directory_has_both_of_its_names(apus, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    with serving(Node(apus, tmp_path, free_port(), ["log.dirs=one,./two/"])) as node:
+    with serving(SingleNode(apus, tmp_path, free_port(), ["log.dirs=one,./two/"])) as node:
         shell(node).run("topics create -t orders --partitions 1")
         for path in (f"{tmp_path}/two", "one", "./two", f"{tmp_path}/one/"):
             plan = json.dumps({"partitions": [{"topic": "orders", "partition": 0, "replicas": [1], "log_dirs": [path]}]})
@@ -44,7 +44,7 @@ def test_a_relative_log_directory_has_both_of_its_names(apus, tmp_path, monkeypa
 
 
 def test_a_plan_finds_a_log_directory_that_is_configured_with_a_final_slash(apus, tmp_path):
-    with serving(Node(apus, tmp_path, free_port(), [f"log.dirs={tmp_path}/one/,{tmp_path}/two/"])) as node:
+    with serving(SingleNode(apus, tmp_path, free_port(), [f"log.dirs={tmp_path}/one/,{tmp_path}/two/"])) as node:
         shell(node).run("topics create -t orders --partitions 1")
         for name in ("two", "one/"):
             entry = {"topic": "orders", "partition": 0, "replicas": [1], "log_dirs": [f"{tmp_path}/{name}"]}
@@ -56,7 +56,7 @@ def test_a_plan_finds_a_log_directory_that_is_configured_with_a_final_slash(apus
 
 def test_relative_log_directories_with_the_same_end_are_told_apart(apus, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    with serving(Node(apus, tmp_path, free_port(), ["log.dirs=one,more/one", f"cordoned.log.dirs={tmp_path}/one"])) as node:
+    with serving(SingleNode(apus, tmp_path, free_port(), ["log.dirs=one,more/one", f"cordoned.log.dirs={tmp_path}/one"])) as node:
         shell(node).run("topics create -t orders --partitions 1")
         wait_until((tmp_path / "more/one/orders-0").exists, 20, "the replica avoids the cordoned directory")
 
@@ -114,12 +114,12 @@ def test_a_certificate_is_renewed_although_its_key_came_from_a_pipe(apus, tmp_pa
 @pytest.mark.parametrize("line", ["listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
                                   "log.cleanup.policy=delete,delete"])
 def test_a_repeated_entry_is_accepted(apus, tmp_path, line):
-    with serving(Node(apus, tmp_path, free_port(), [line])) as node:
+    with serving(SingleNode(apus, tmp_path, free_port(), [line])) as node:
         shell(node).run("topics create -t orders --config cleanup.policy=compact,compact")
 
 
 def test_a_line_ends_at_a_carriage_return(apus, tmp_path):
-    with serving(Node(apus, tmp_path, free_port(), [])) as node:
+    with serving(SingleNode(apus, tmp_path, free_port(), [])) as node:
         # The first line break spans two reads.
         first = "a" * (256 * 1024 - 1)
         (tmp_path / "lines").write_bytes(first.encode() + b"\r\nb\rc\r\r\nd\n\re\r")

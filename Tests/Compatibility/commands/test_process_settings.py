@@ -13,7 +13,7 @@ from cluster import Cluster, alter_broker, create_topic, free_port, wait_until
 from oauth import HANDLER, Issuer
 from proc_files import thread_names
 from raw_connections import Raw
-from single_node import Node, secured_node, serving
+from single_node import SingleNode, secured_node, serving
 from tools import SS, needs
 from wire import ApiVersionsRequest, Wire
 
@@ -23,7 +23,7 @@ def test_the_numbers_of_threads_are_configured(apus, tmp_path, network, io):
     def count(prefix):
         return sum(name.startswith(prefix) for name in thread_names(node.process.pid))
 
-    with serving(Node(apus, tmp_path, free_port(), [f"num.network.threads={network}", f"num.io.threads={io}"])) as node:
+    with serving(SingleNode(apus, tmp_path, free_port(), [f"num.network.threads={network}", f"num.io.threads={io}"])) as node:
         assert count("io-") == io and count("data-") == count("compute-") <= len(os.sched_getaffinity(0))
         alter_broker(node, "num.io.threads", str(2 * io))
         wait_until(lambda: count("io-") == 2 * io, 10, "the pool grows")
@@ -38,7 +38,7 @@ def test_the_numbers_of_threads_are_configured(apus, tmp_path, network, io):
 
 @pytest.mark.parametrize("has_log_dirs", [True, False])
 def test_log_dir_is_used_without_log_dirs(apus, tmp_path, has_log_dirs):
-    node = Node(apus, tmp_path, free_port(), [f"log.dir={tmp_path}/single"])
+    node = SingleNode(apus, tmp_path, free_port(), [f"log.dir={tmp_path}/single"])
     shutil.copytree(tmp_path / "data", tmp_path / "single")
     if not has_log_dirs:
         properties = tmp_path / "server.properties"
@@ -62,7 +62,7 @@ def receive_buffers(selection):
 @pytest.mark.parametrize("backlog, size", [(17, 30_000), (90, 50_000)])
 def test_a_listener_has_the_configured_backlog_and_receive_buffer(apus, tmp_path, backlog, size):
     lines = [f"socket.listen.backlog.size={backlog}", f"socket.receive.buffer.bytes={size}"]
-    with serving(Node(apus, tmp_path, free_port(), lines)) as node, Wire(node.port) as wire:
+    with serving(SingleNode(apus, tmp_path, free_port(), lines)) as node, Wire(node.port) as wire:
         assert wire.ask(ApiVersionsRequest, 0).error_code == 0
         assert sockets("listening", f"sport = :{node.port}").split()[1] == str(backlog)
         assert receive_buffers(f"sport = :{node.port}") == {size}

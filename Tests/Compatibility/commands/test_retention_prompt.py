@@ -6,13 +6,13 @@ import pytest
 from cluster import free_port
 from command_line import Shell, typed
 from records import produce
-from single_node import Node, serving
+from single_node import SingleNode, serving
 
 
 @pytest.fixture(scope="module")
 def shell(apus, tmp_path_factory):
     """Each topic has three records from two days ago and two from now. Retention never runs."""
-    node = Node(apus, tmp_path_factory.mktemp("retention"), free_port(), [
+    node = SingleNode(apus, tmp_path_factory.mktemp("retention"), free_port(), [
         "default.replication.factor=1", "min.insync.replicas=1", "log.retention.hours=30", "log.initial.task.delay.ms=86400000"])
     with serving(node):
         address, now = f"127.0.0.1:{node.port}", int(time.time() * 1000)

@@ -18,7 +18,7 @@ from client_releases import JavaClient
 from cluster import Cluster, alter_broker, free_port, kafka_tool, wait_until
 from command_line import Shell
 from group_members import committed, fill, numbers, poll_until
-from replaceable_node import ADDRESS, Node, is_serving
+from replaceable_node import ADDRESS, ReplaceableNode, is_serving
 from tools import needs_java_clients, needs_kafka
 from topics import new_topic
 
@@ -237,7 +237,7 @@ def test_a_live_group_changes_hands(apus, tmp_path, first):
                          "--verbose")
         return next(line.split()[-4:] for line in out.splitlines() if line.startswith("live"))
 
-    node = Node(apus, tmp_path)
+    node = ReplaceableNode(apus, tmp_path)
     node.create(first)
     try:
         wait_until(is_serving, 30, "the first program serves")

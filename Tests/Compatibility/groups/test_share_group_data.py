@@ -8,7 +8,7 @@ import contextlib
 import pytest
 from cluster import kafka_tool, wait_until
 from messages import Connection
-from replaceable_node import ADDRESS, PORT, Node, is_serving
+from replaceable_node import ADDRESS, PORT, ReplaceableNode, is_serving
 from tools import needs_kafka
 
 pytestmark = needs_kafka
@@ -48,7 +48,7 @@ def test_share_groups_change_hands(apus, tmp_path, first):
     def tool(*arguments):
         return kafka_tool("share-groups", "--bootstrap-server", ADDRESS, *arguments)
 
-    node = Node(apus, tmp_path)
+    node = ReplaceableNode(apus, tmp_path)
     node.create(first)
     try:
         wait_until(is_serving, 30, "the first program serves")

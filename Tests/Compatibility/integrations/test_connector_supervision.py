@@ -11,7 +11,7 @@ from cluster import PATIENCE, free_port, wait_until
 from fake_connect import PLUGIN, FakeWorker
 from managed import Client, managed_cluster
 from messages import Connection
-from single_node import Node, serving
+from single_node import SingleNode, serving
 from wire import lead_or_none
 
 PIN = "pin-s3cret"
@@ -21,7 +21,7 @@ RESTART = "POST /connectors/db/restart?includeTasks=true&onlyFailed=true"
 ALLOWED = "apus.connect.allowed.urls=http://127.0.0.1:*"
 
 
-class Inspector(Node):
+class Inspector(SingleNode):
     def __init__(self, program, folder):
         port = free_port()
         self.url = f"http://127.0.0.1:{port + 2}"

@@ -15,7 +15,7 @@ from kafka.protocol.producer import InitProducerIdRequest
 from cluster import ROOT, wait_until
 from group_requests import commit_topics, fetch_fields, join_fields, sync_fields
 from records import deliver, read_to_end
-from replaceable_node import ADDRESS, PORT, Node, is_serving
+from replaceable_node import ADDRESS, PORT, ReplaceableNode, is_serving
 from tools import needs_kafka
 from wire import Wire, finds_coordinators
 
@@ -63,7 +63,7 @@ def offset_at(name, timestamp):
 def test_a_data_directory_changes_hands(apus, tmp_path, first):
     second = "apus" if first == "kafka" else "kafka"
     names = [f"data-{codec}" for codec in CODECS]
-    node = Node(apus, tmp_path)
+    node = ReplaceableNode(apus, tmp_path)
     node.create(first)
     try:
         wait_until(is_serving, 30, "the first program serves")
@@ -110,7 +110,7 @@ def has_coordinator(consumer):
 @pytest.mark.parametrize("first", [pytest.param("kafka", marks=pytest.mark.long), "apus"])
 def test_groups_change_hands(apus, tmp_path, first):
     second = "apus" if first == "kafka" else "kafka"
-    node = Node(apus, tmp_path)
+    node = ReplaceableNode(apus, tmp_path)
     node.create(first)
     try:
         wait_until(is_serving, 30, "the first program serves")
@@ -187,7 +187,7 @@ def initialized(identifier):
 @pytest.mark.parametrize("first", [pytest.param("kafka", marks=pytest.mark.long), "apus"])
 def test_transactions_change_hands(apus, tmp_path, first):
     """The next program has the epochs of all transactional ids, and ends a transaction that was left open."""
-    node = Node(apus, tmp_path)
+    node = ReplaceableNode(apus, tmp_path)
     node.create(first)
     try:
         wait_until(is_serving, 30, "the first program serves")
@@ -219,7 +219,7 @@ def old_value(i):
 @pytest.mark.parametrize("program", ["apus", pytest.param("kafka", marks=pytest.mark.long)])
 def test_a_log_of_a_broker_before_0_11_is_served(apus, tmp_path, program):
     """Kafka's own broker runs the same test, which defines the expected behavior."""
-    node = Node(apus, tmp_path)
+    node = ReplaceableNode(apus, tmp_path)
     node.create(program)
     try:
         wait_until(is_serving, 30, "the node serves")

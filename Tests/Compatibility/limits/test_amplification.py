@@ -12,7 +12,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 from cluster import create_topic, free_port, wait_until
 from proc_files import memory_bytes
 from raw_connections import Raw
-from single_node import Node
+from single_node import SingleNode
 from wire import FetchRequest, MetadataRequest, ProduceRequest, Wire, batch, lead_or_none, messages, produce_fields
 
 TOPIC, PARTITIONS, LONG, FOREVER = "t", 200, "x" * 32_000, 2**31 - 1
@@ -27,7 +27,7 @@ def megabytes(node):
 
 @pytest.fixture
 def node(apus, tmp_path):
-    node = Node(apus, tmp_path, free_port(), [
+    node = SingleNode(apus, tmp_path, free_port(), [
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
         "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1", "message.max.bytes=100000"])
     node.start()

@@ -12,7 +12,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import Cluster, create_topic, free_port, wait_until
 from raw_connections import answers
-from single_node import Node
+from single_node import SingleNode
 from wire import MetadataRequest, Wire, lead_or_none
 
 TOPIC, PARTITIONS, CONNECTIONS = "wide", 340, 1000
@@ -43,7 +43,7 @@ def checkpointed(folder):
 
 @pytest.mark.parametrize("hard", [pytest.param(4096, marks=pytest.mark.long), 1024])
 def test_a_node_with_many_connections_and_partitions_keeps_its_log_directory(apus, tmp_path, many_files, hard):
-    node = Node(limited(apus, tmp_path, hard), tmp_path, free_port(), [
+    node = SingleNode(limited(apus, tmp_path, hard), tmp_path, free_port(), [
         "replica.high.watermark.checkpoint.interval.ms=200"])
     node.start()
     try:
@@ -110,7 +110,7 @@ def test_idle_clients_keep_no_restarted_node_out(apus, tmp_path, many_files):
 
 def test_connections_for_metrics_leave_descriptors_for_clients(apus, tmp_path, many_files):
     port = free_port()
-    node = Node(limited(apus, tmp_path, 1024), tmp_path, port, [f"apus.http.listener=127.0.0.1:{port + 250}"])
+    node = SingleNode(limited(apus, tmp_path, 1024), tmp_path, port, [f"apus.http.listener=127.0.0.1:{port + 250}"])
     node.start()
     try:
         wait_until(lambda: lead_or_none(node.port), 20, f"the node serves; see {tmp_path}")

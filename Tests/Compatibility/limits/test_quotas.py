@@ -11,7 +11,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from cluster import create_topic, free_port, kafka_tool, wait_until
 from command_line import Shell
 from records import consume
-from single_node import Node, serving
+from single_node import SingleNode, serving
 from tools import needs_kafka
 from wire import MetadataRequest, Wire
 
@@ -60,7 +60,7 @@ def test_clients_above_their_quotas_are_throttled_and_lose_nothing(cluster, clie
 
 def test_a_client_above_its_request_percentage_has_to_wait(apus, tmp_path):
     no_topics = {"topics": [], "allow_auto_topic_creation": False}
-    with serving(Node(apus, tmp_path, free_port(), ["quota.window.size.seconds=600"])) as node:
+    with serving(SingleNode(apus, tmp_path, free_port(), ["quota.window.size.seconds=600"])) as node:
         Shell(apus, "-b", f"127.0.0.1:{node.port}").run("quotas set --client busy request_percentage=0.000000001")
         with Wire(node.port, client="busy") as busy, Wire(node.port) as other:
             throttle_time = wait_until(lambda: busy.ask(MetadataRequest, 9, **no_topics).throttle_time_ms, 10, "it is throttled")

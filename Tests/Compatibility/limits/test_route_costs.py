@@ -18,7 +18,7 @@ from proc_files import memory_bytes
 from registries import Registry, avro, framed, registry_node
 from route_examples import EXAMPLES, LAST, OBSTACLES, SCHEMAS, USUAL, WIDE_TOPIC
 from secured import AUTHORIZER, PLAIN, SECRETS, jaas
-from single_node import Node, serving
+from single_node import SingleNode, serving
 
 # The threads that exist for long work. All other threads count as shared.
 SET_APART = ("bodies-", "schemas-", "search-", "records-", "compute-", "large")
@@ -86,7 +86,7 @@ def tenants_node(apus, folder):
     (folder / "store").mkdir()
     port = free_port()
     users = jaas(PLAIN, **{f"user_{user}": secret for user, secret in SECRETS.items()})
-    with serving(Node(apus, folder, port, [
+    with serving(SingleNode(apus, folder, port, [
         f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1},SASL_PLAINTEXT://127.0.0.1:{port + 2}",
         f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{port + MANAGEMENT}", "sasl.enabled.mechanisms=PLAIN",
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",

@@ -13,7 +13,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from namespaces import mounted
 from proc_files import memory_bytes
 from registries import avro, registry_node
-from single_node import Node, serving
+from single_node import SingleNode, serving
 from stores import StoreNode
 from tools import MOUNTS, needs
 from wire import FetchRequest, ProduceRequest, Wire, batch, produce_fields
@@ -58,7 +58,7 @@ def send_in_turns(sockets, data):
 
 
 def test_slow_producers(program, tmp_path):
-    with serving(Node(program, tmp_path, free_port(), [])) as node, contextlib.ExitStack() as stack:
+    with serving(SingleNode(program, tmp_path, free_port(), [])) as node, contextlib.ExitStack() as stack:
         create_topic(AdminClient({"bootstrap.servers": f"127.0.0.1:{node.port}"}), NewTopic("t", 1, 1))
         wires = [stack.enter_context(Wire(node.port)) for _ in range(400)]
         wait_until(lambda: wires[0].produce("t", batch([b"first"])).error_code == 0, 20, "the topic has a leader")
@@ -74,7 +74,7 @@ def test_slow_producers(program, tmp_path):
 
 
 def test_slow_consumers_whose_records_are_converted(program, tmp_path):
-    with serving(Node(program, tmp_path, free_port(), [])) as node, contextlib.ExitStack() as stack:
+    with serving(SingleNode(program, tmp_path, free_port(), [])) as node, contextlib.ExitStack() as stack:
         create_topic(AdminClient({"bootstrap.servers": f"127.0.0.1:{node.port}"}), NewTopic("t", 30, 1))
         wires = [stack.enter_context(Wire(node.port)) for _ in range(20)]
         for index in range(30):

@@ -5,7 +5,7 @@ from cluster import free_port, wait_until
 from command_line import Shell
 from managed import MANAGEMENT, Client, managed_cluster
 from messages import Connection
-from single_node import Node, serving
+from single_node import SingleNode, serving
 
 pytestmark = pytest.mark.http
 
@@ -87,8 +87,8 @@ def test_a_time_range_with_an_end_offset_finds_older_records_after_newer_ones(ap
 
 def test_ids_that_only_look_alike_are_different_groups(apus, tmp_path):
     ids, port = ["e\u0301", "\u00e9"], free_port()
-    with serving(Node(apus, tmp_path, port, [f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}",
-                                             "offsets.topic.replication.factor=1"])) as node:
+    with serving(SingleNode(apus, tmp_path, port, [f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}",
+                                                   "offsets.topic.replication.factor=1"])) as node:
         api = Client(node)
         api("POST", "topics", {"name": "alike", "partitions": 1})
         for group in ids:

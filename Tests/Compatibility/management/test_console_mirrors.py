@@ -9,7 +9,7 @@ from cluster import create_topic, free_port
 from confluent_kafka.admin import AdminClient, NewTopic
 from proxy import browser_configs, url_of
 from records import produce
-from single_node import Node, serving
+from single_node import SingleNode, serving
 
 pytestmark = pytest.mark.http
 
@@ -26,7 +26,7 @@ def files(tmp_path_factory):
 def source(apus, files, tmp_path_factory):
     """It has three topics with 100 records each."""
     configs = [f"apus.mirror.credentials.dir={files}", "offsets.topic.replication.factor=1"]
-    with serving(Node(apus, tmp_path_factory.mktemp("source"), free_port(), configs)) as node:
+    with serving(SingleNode(apus, tmp_path_factory.mktemp("source"), free_port(), configs)) as node:
         settings = {"bootstrap.servers": f"127.0.0.1:{node.port}"}
         for name in ("orders", "payments", "private"):
             create_topic(AdminClient(settings), NewTopic(name, 1, 1))
@@ -42,7 +42,7 @@ def console(apus, source, files, tmp_path):
     (files / "old.properties").write_text(f"bootstrap.servers=127.0.0.1:{source.port}\n")
     configs = [f"apus.mirror.credentials.dir={files}", f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + 2}",
                "offsets.topic.replication.factor=1", "apus.inspection.enable=false", *browser_configs()]
-    with serving(Node(apus, tmp_path, port, configs)), chromium() as browser:
+    with serving(SingleNode(apus, tmp_path, port, configs)), chromium() as browser:
         console = Console(browser, url_of(port + 2))
         yield console
         console.forgive("404.*/findings")

@@ -7,7 +7,7 @@ import pytest
 from browser import Console, chromium, expect
 from cluster import free_port
 from proxy import browser_configs, url_of
-from single_node import Node, serving
+from single_node import SingleNode, serving
 
 pytestmark = pytest.mark.http
 
@@ -18,7 +18,7 @@ MARKUP = '<img src=x onerror="alert(1)">'
 def console(apus, tmp_path):
     port = free_port()
     configs = [f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + 2}", *browser_configs()]
-    with serving(Node(apus, tmp_path, port, configs)), chromium() as browser:
+    with serving(SingleNode(apus, tmp_path, port, configs)), chromium() as browser:
         console = Console(browser, url_of(port + 2))
         yield console
         console.forgive("favicon|/findings")

@@ -8,7 +8,7 @@ import pytest
 from browser import Console, call, chromium
 from cluster import PATIENCE, free_port
 from proxy import HOSTS, PREFIX, nginx
-from single_node import Node, serving
+from single_node import SingleNode, serving
 
 
 class Site:
@@ -32,7 +32,7 @@ class Site:
 @pytest.fixture(scope="module")
 def site(apus, tmp_path_factory):
     folder, port = tmp_path_factory.mktemp("proxy"), free_port()
-    node = Node(apus, folder, port, [
+    node = SingleNode(apus, folder, port, [
         f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + 2}", HOSTS, "offsets.topic.replication.factor=1",
         "offsets.topic.num.partitions=1", "default.replication.factor=1", "min.insync.replicas=1"])
     with serving(node), nginx(folder, port + 2) as url:

@@ -7,7 +7,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import Cluster, alter_broker, create_topic, free_port, wait_until
 from proc_files import thread_names
-from single_node import Node
+from single_node import SingleNode
 from wire import lead_or_none
 
 
@@ -42,7 +42,7 @@ def recovery_threads(process):
 
 def test_logs_are_recovered_by_several_threads(apus, tmp_path):
     topic, partitions = "recovered", 8
-    node = Node(apus, tmp_path, free_port(), ["num.recovery.threads.per.data.dir=4"])
+    node = SingleNode(apus, tmp_path, free_port(), ["num.recovery.threads.per.data.dir=4"])
     node.start()
     try:
         wait_until(lambda: lead_or_none(node.port), 20, f"the node serves; see {tmp_path}")

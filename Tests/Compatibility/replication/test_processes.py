@@ -18,7 +18,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, paused, wait_until
 from messages import Connection
-from single_node import Node, serving
+from single_node import SingleNode, serving
 from wire import MetadataRequest, Wire, batch, lead_or_none
 
 KILLS = 50
@@ -88,7 +88,7 @@ def test_killed_while_it_appends_rolls_and_checkpoints(apus, seed, acks, request
     """SIGKILL after a few random milliseconds. Segments have about 40 records, with frequent checkpoints."""
     rng = random.Random(seed)
     folder = pathlib.Path(tempfile.mkdtemp(prefix="apus-killed-"))
-    node = Node(apus, folder, free_port(), [
+    node = SingleNode(apus, folder, free_port(), [
         "replica.high.watermark.checkpoint.interval.ms=20", "log.index.interval.bytes=200",
         "metadata.max.idle.interval.ms=0"])
     topic, acknowledged, number = "killed", {}, 0
@@ -248,7 +248,7 @@ def test_a_controller_that_wakes_up_replaced_does_not_deny_a_new_topic(quick):
 
 def test_the_last_broker_lists_itself_until_it_has_stopped(apus, tmp_path):
     """After a response without brokers, librdkafka never connects again."""
-    with serving(Node(apus, tmp_path, free_port(), [])) as node, Connection(node.port) as connection:
+    with serving(SingleNode(apus, tmp_path, free_port(), [])) as node, Connection(node.port) as connection:
         connection.ask("Metadata", 12, Topics=[])
         node.process.terminate()
         with pytest.raises(ConnectionError):

@@ -30,7 +30,7 @@ from google.protobuf import descriptor_pb2, json_format, text_format, unknown_fi
 from google.protobuf.message import DecodeError
 from protobuf_cases import Compiled, is_map
 from proxy import connection_to
-from single_node import Node, serving
+from single_node import SingleNode, serving
 
 MANAGEMENT = 150
 NAMES = itertools.count()
@@ -97,7 +97,7 @@ class Registry:
 def started(apus, folder):
     """Runs a node, and yields its management port."""
     port = free_port()
-    with serving(Node(apus, folder, port, [
+    with serving(SingleNode(apus, folder, port, [
             "apus.schema.registry.enable=true", f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}",
             "offsets.topic.replication.factor=1", "apus.inspection.enable=false"])):
         create_topic(AdminClient({"bootstrap.servers": f"127.0.0.1:{port}"}), NewTopic("records", 1, 1))

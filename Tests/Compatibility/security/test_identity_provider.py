@@ -14,7 +14,7 @@ from cluster import free_port, is_listening, wait_until
 from oauth import HANDLER, MODULE, OAUTH, Issuer
 from raw_connections import Raw
 from secured import jaas
-from single_node import Node, secured_node, serving
+from single_node import SingleNode, secured_node, serving
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -231,7 +231,7 @@ def test_the_token_endpoint_is_reached_by_proxy_and_redirect(apus, tmp_path, moc
           options=f"-Dhttps.proxyHost=127.0.0.1 -Dhttps.proxyPort={proxy.server_port} -Dhttp.nonProxyHosts=")
     trust = {"ssl.truststore.type": "PEM", "ssl.truststore.location": issuer.certificate}
     prefix = "listener.name.controller.oauthbearer"
-    with serving(Node(apus, tmp_path, port, [
+    with serving(SingleNode(apus, tmp_path, port, [
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
             "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER",
             f"{prefix}.sasl.server.callback.handler.class={HANDLER}", "sasl.oauthbearer.expected.audience=kafka",

@@ -29,7 +29,7 @@ OTHER_TOPIC = "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAZw"
 USER = 65534 if os.getuid() == 0 else None
 
 
-class Node:
+class TwoDirectoryNode:
     def __init__(self, program, folder):
         self.program, self.folder, self.port = program, folder, free_port()
         self.home, self.process = folder / "home", None
@@ -82,7 +82,7 @@ def prepared(apus):
     """A stopped node, and copies of its files after a clean shutdown and after `kill -9`."""
     with tempfile.TemporaryDirectory(prefix="apus-disk-states-") as name:
         os.chmod(name, 0o755)
-        node = Node(apus, pathlib.Path(name))
+        node = TwoDirectoryNode(apus, pathlib.Path(name))
         subprocess.run([apus, "storage", "format", "-t", "AAuFZB28lUH1DEo4-0CECA", "-c", "server.properties"],
                        cwd=node.home, check=True, capture_output=True)
         try:

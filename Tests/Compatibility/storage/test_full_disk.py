@@ -10,7 +10,7 @@ from cluster import PATIENCE, create_topic, free_port, wait_until
 from confluent_kafka import KafkaError
 from confluent_kafka.admin import AdminClient, NewTopic
 from namespaces import mounted
-from single_node import Node, serving
+from single_node import SingleNode, serving
 from tools import MOUNTS, needs
 from wire import FetchRequest, Wire, batch
 
@@ -55,7 +55,7 @@ def fill(path):
 
 def test_a_producer_stops_at_the_reserve_and_a_node_starts_on_a_full_disk(disk, tmp_path):
     program, seen = disk
-    node = Node(program, tmp_path, free_port(), [f"log.dirs={tmp_path}/disk/data", KEEPING])
+    node = SingleNode(program, tmp_path, free_port(), [f"log.dirs={tmp_path}/disk/data", KEEPING])
     with serving(node):
         for name in ("large", "small"):
             create_topic(admin(node), NewTopic(name, 1, 1))
@@ -78,7 +78,7 @@ def test_a_producer_stops_at_the_reserve_and_a_node_starts_on_a_full_disk(disk, 
 def test_deleted_records_free_a_full_disk_without_the_usual_delays(apus, disk, tmp_path):
     program, _ = disk
     port = free_port()
-    node = Node(program, tmp_path, port, [f"log.dirs={tmp_path}/disk/data", f"apus.http.listener=127.0.0.1:{port + 2}", KEEPING])
+    node = SingleNode(program, tmp_path, port, [f"log.dirs={tmp_path}/disk/data", f"apus.http.listener=127.0.0.1:{port + 2}", KEEPING])
 
     def run(*arguments):
         return subprocess.run([apus, *arguments, "-b", f"127.0.0.1:{port}"], capture_output=True, text=True,
@@ -95,7 +95,7 @@ def test_deleted_records_free_a_full_disk_without_the_usual_delays(apus, disk, t
 
 def test_a_move_leaves_the_reserve_of_its_target(apus, disk, tmp_path):
     program, seen = disk
-    node = Node(program, tmp_path, free_port(), [f"log.dirs={tmp_path}/data,{tmp_path}/disk/data", KEEPING])
+    node = SingleNode(program, tmp_path, free_port(), [f"log.dirs={tmp_path}/data,{tmp_path}/disk/data", KEEPING])
     with serving(node):
         create_topic(admin(node), NewTopic("large", 1, 1))
         assert (tmp_path / "data" / "large-0").exists()

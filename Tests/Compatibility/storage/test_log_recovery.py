@@ -16,7 +16,7 @@ from wire import FetchRequest, ListOffsetsRequest, Wire, batch
 TOPIC = "table"
 
 
-class Node:
+class OnePartitionNode:
     """A combined node with one partition, run by Apus or by Kafka."""
 
     def __init__(self, apus, folder):
@@ -89,7 +89,7 @@ class Node:
 
 @pytest.fixture
 def node(apus, tmp_path):
-    node = Node(apus, tmp_path)
+    node = OnePartitionNode(apus, tmp_path)
     yield node
     if node.process:
         node.kill()

@@ -1,6 +1,6 @@
 """Changes of dynamic configs that depend on each other. A step has a scope, the changes, and Kafka's error code.
 
-Each sequence begins without dynamic configs. `Node.alter` describes the changes, and `add_stores` the files.
+Each sequence begins without dynamic configs. `ReconfiguredNode.alter` describes the changes, and `add_stores` the files.
 """
 
 from dynamic_configs import APPEND, SUBTRACT

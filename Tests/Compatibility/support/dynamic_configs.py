@@ -138,7 +138,7 @@ def append_configs(directory, configs):
     segment.write_bytes(log + struct.pack(">qii", base + last + 1, len(new) - 12, epoch) + new[16:])
 
 
-class Node:
+class ReconfiguredNode:
     """A broker and controller. The listeners SSL and INTERNAL, which is for brokers, require a certificate.
 
     `trusted.pem` has the certificates of `node`, `alice` and `bob`. `NAME.pem` has a key with its certificate.
@@ -278,7 +278,7 @@ class Client:
 
 @contextlib.contextmanager
 def single_node(program, folder):
-    node = Node(program, folder)
+    node = ReconfiguredNode(program, folder)
     try:
         node.start()
         yield node

@@ -9,7 +9,7 @@ from cluster import create_topic, free_port, wait_until
 from command_line import Shell
 from confluent_kafka.admin import AdminClient, NewTopic
 from managed import MANAGEMENT, Client, managed_cluster
-from single_node import Node, serving
+from single_node import SingleNode, serving
 
 ENABLED = ["apus.schema.registry.enable=true", "apus.inspection.enable=false"]
 NAMES = itertools.count()
@@ -70,7 +70,7 @@ def registry_node(apus, folder, extra=()):
     port = free_port()
     lines = [f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}", "offsets.topic.replication.factor=1",
              "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0", *ENABLED, *extra]
-    with serving(Node(apus, folder, port, lines)) as node:
+    with serving(SingleNode(apus, folder, port, lines)) as node:
         node.client = {"bootstrap.servers": f"127.0.0.1:{port}"}
         node.registry, node.shell, node.admin = Registry(node), Shell(apus, "-b", f"127.0.0.1:{port}"), AdminClient(node.client)
         try:

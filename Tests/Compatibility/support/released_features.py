@@ -32,7 +32,7 @@ from released_data import STORED_PORT, new_archive, pack, stored_ports_refuse
 from released_store import members, shift_clock, shifted_program
 from secured import AUTHORIZER
 from share_groups import ACCEPT, REJECT, RELEASE, Session
-from single_node import Node
+from single_node import SingleNode
 from wire import lead_or_none
 
 WRITTEN, OPENED = "2026-03-01T12:10:00+00:00", "2026-03-01T12:40:00+00:00"
@@ -72,7 +72,7 @@ class Site(Broker):
         self.folder, self.shift = folder, shift_clock(folder, WRITTEN)
         program = shifted_program(program, folder)
         lines = [*CONFIGS, f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}", *extra]
-        super().__init__(program, port, Node(program, folder, port, lines))
+        super().__init__(program, port, SingleNode(program, folder, port, lines))
         self.api = Registry(self)
 
     @contextlib.contextmanager

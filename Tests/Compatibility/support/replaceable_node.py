@@ -9,7 +9,7 @@ PORT = free_port()
 ADDRESS = f"127.0.0.1:{PORT}"
 
 
-class Node:
+class ReplaceableNode:
     """A combined node whose program can be replaced while it is stopped."""
 
     def __init__(self, program, folder):

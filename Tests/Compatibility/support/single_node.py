@@ -7,7 +7,7 @@ from cluster import free_port, wait_until
 from wire import lead_or_none
 
 
-class Node:
+class SingleNode:
     """A combined node that is killed repeatedly."""
 
     def __init__(self, program, folder, port, extra):
@@ -50,6 +50,6 @@ def serving(node):
 def secured_node(apus, folder, protocol, lines):
     """A node with a further listener on its port + 2."""
     port = free_port()
-    return Node(apus, folder, port, [
+    return SingleNode(apus, folder, port, [
         f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1},{protocol}://127.0.0.1:{port + 2}",
         f"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,{protocol}:{protocol}", *lines])
