@@ -8,7 +8,7 @@ import select
 import socket
 import threading
 
-from hosts import Networking
+from hosts import Network
 
 NODE_ADDRESS = "198.18.0.1"
 
