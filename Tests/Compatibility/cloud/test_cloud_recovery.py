@@ -5,9 +5,10 @@ import shutil
 import signal
 
 import pytest
-from cluster import PATIENCE, wait_until
+from cluster import PATIENCE, create_topic, wait_until
 from cold_topics import CLOUD, TIERED, cold_topic, new_node, new_topic, numbered, read, write
 from confluent_kafka import KafkaException, Producer
+from confluent_kafka.admin import AdminClient, NewTopic
 from records import produce
 from s3_servers import AnyServer
 from stores import StoreNode
@@ -307,3 +308,22 @@ def test_a_restore_tells_a_partial_commit_from_the_next_transaction_in_the_same_
             debit.cluster = credit.cluster = new.start()
             wait_until(lambda: credit.latest() == (2 if is_partial else 4), 20, "no transaction is open")
             assert (read(new, debit.topic), read(new, credit.topic)) == ([b"debit"], [b"credit"])
+
+
+def test_a_commit_ends_although_a_topic_was_created_again_without_its_partition(apus, tmp_path):
+    # A commit is refused while one of its topics is in the bin.
+    with new_node(apus, tmp_path, None, "apus.bin.ms=0").start() as node:
+        admin = AdminClient({"bootstrap.servers": node.address})
+        kept = Transactional(node, new_topic(node, CLOUD))
+        create_topic(admin, NewTopic("shrunk", 2, 1, config=CLOUD))
+        producer = Producer({"bootstrap.servers": node.address, "log_level": 0, "transactional.id": "shrinks"})
+        producer.init_transactions(30 * PATIENCE)
+        producer.begin_transaction()
+        producer.produce(kept.topic, b"kept")
+        producer.produce("shrunk", b"gone", partition=1)
+        assert producer.flush(30 * PATIENCE) == 0
+        admin.delete_topics(["shrunk"])["shrunk"].result(30 * PATIENCE)
+        new_topic(node, CLOUD, "shrunk")
+        producer.commit_transaction(30 * PATIENCE)
+        wait_until(lambda: kept.latest() == 2, 20, "the marker is stored")
+        assert read(node, kept.topic) == [b"kept"]

@@ -66,11 +66,13 @@ struct MarkerSender: Sendable {
     /// A commit reaches the object store in its cloud partitions first. Otherwise a restore could find it only in a backup
     /// of offsets or in a tiered partition, and abort the rest.
     private func writeCloudFirst(_ markers: TransactionMarkers, _ image: MetadataImage, of shard: Shard) {
-        let first = markers.isCommit ? markers.partitions.filter { image.isCloudTopic($0.topic) } : []
+        // A topic that was created again may lack the partition, and then no leader would ever answer.
+        let isCloud = { (name: TopicPartition) in image.isCloudTopic(name.topic) && image.partition(name) != nil }
+        let first = markers.isCommit ? markers.partitions.filter(isCloud) : []
         guard !first.isEmpty else {
             return self.write(markers, to: markers.partitions, image, of: shard) { Self.report($0, to: shard) }
         }
-        let rest = markers.partitions.filter { !image.isCloudTopic($0.topic) }
+        let rest = markers.partitions.filter { !isCloud($0) }
         // One report has all that failed, so that a retry has the same order.
         let collected = CollectedParts<MarkerResult>(count: first.count) { results in
             guard results.allSatisfy({ $0.outcome == .answered(.noError) }) else {
@@ -100,7 +102,7 @@ struct MarkerSender: Sendable {
 
     /// Asks the leaders which records the markers will commit, for their `CommitProof`.
     ///
-    /// - Parameter completion: called on any thread, with nil if a leader does not tell.
+    /// - Parameter completion: called on any thread, with nil if a leader has no answer yet.
     private func sumFingerprints(
         of markers: TransactionMarkers, in partitions: [TopicPartition], _ image: MetadataImage,
         completion: @escaping @Sendable (Int64?) -> Void
