@@ -76,13 +76,11 @@ extension Partition {
         self.withState { state -> Int64? in
             guard state.replica.isLeader else { return nil }
             let producers = state.log.producerStates
-            // A deposed coordinator would find a later transaction.
-            guard let entry = producers[producer.id], entry.epoch == producer.epoch,
-                entry.coordinatorEpoch <= coordinatorEpoch
-            else { return 0 }
-            guard let first = entry.transactionFirstOffset else {
+            guard let entry = producers[producer.id], let first = entry.transactionFirstOffset else {
                 return producers.mayHaveUnreplicatedMarker(of: producer.id) ? nil : 0
             }
+            // A deposed coordinator would find a later transaction.
+            guard entry.epoch == producer.epoch, entry.coordinatorEpoch <= coordinatorEpoch else { return 0 }
             return first < state.replica.highWatermark ? CommitProof.fingerprint(of: self.id, firstOffset: first) : nil
         }
     }
