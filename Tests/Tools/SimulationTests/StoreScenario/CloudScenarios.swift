@@ -289,6 +289,40 @@ struct CloudScenarios {
         }
     }
 
+    @Test(
+        "The markers of a commit in one epoch have the fingerprints of all owners, also if one has just failed",
+        arguments: [false, true])
+    func commitProofs(ownerFails: Bool) throws {
+        try Scenario.run(self.cluster) { s in
+            let partitions = [try s.topic("debit", on: [1], self.cloud), try s.topic("credit", on: [2], self.cloud)]
+            let producer = try s.transactionalProducer(on: [3, 1])
+            for partition in partitions { try producer.write(to: partition) }
+            if ownerFails { try s.inflict(.kill(2)) }
+            try producer.commit()
+            try s.wait(until: "both markers are committed") {
+                partitions.allSatisfy { partition in
+                    [1, 2, 3].contains { s.replica(of: partition, on: $0)?.highWatermark ?? 0 >= 2 }
+                }
+            }
+            let fingerprints = partitions.map { CommitProof.fingerprint(of: s.id(of: $0), firstOffset: 0) }
+            let expected = fingerprints.map { CommitProof(fingerprint: $0, sum: fingerprints.reduce(0, &+)) }
+            #expect(try self.storedProofs(s).isSuperset(of: expected))
+        }
+    }
+
+    private func storedProofs(_ s: Scenario) throws -> Set<CommitProof> {
+        var proofs: Set<CommitProof> = []
+        for key in [1, 2, 3].flatMap({ s.store.keys(prefix: s.writeAheadLog(of: $0)) }) {
+            for chunk in try WriteAheadObject(try #require(s.store.object(key)), key: key).chunks {
+                for batch in RecordBatchSequence(chunk.batches) where batch.header.isControl {
+                    var records = try RecordIterator(batch, scratch: CompressionScratch())
+                    if let record = try records.next(), let proof = try CommitProof(of: record) { proofs.insert(proof) }
+                }
+            }
+        }
+        return proofs
+    }
+
     @Test("Without the store, cloud topics wait and then refuse, local topics work, and brokers stop and start")
     func absentStore() throws {
         try Scenario.run(self.cluster.with("apus.cloud.pending.bytes", "1024")) { s in
