@@ -132,7 +132,7 @@ struct PartialCommits {
         return false
     }
 
-    /// Whether the open records are exactly those that the stored markers of a commit lack for their sum.
+    /// Whether the fingerprints of the open records and those in the stored markers of a commit add up to its sum.
     private func proofsCommit(_ producer: TransactionalProducer, openSum: Int64) throws -> Bool {
         var commits: [Timestamp: [CommitProof]] = [:]
         for log in self.logs.values where log.open[producer.id] == nil {
@@ -143,7 +143,7 @@ struct PartialCommits {
         }
         return commits.values.contains { proofs in
             let sum = proofs.reduce(openSum) { $0 &+ $1.fingerprint }
-            // A resent marker has the sum of only some partitions, but those of the first attempt have all.
+            // The sum of a resent marker omits the partitions that had theirs already. The earliest marker omits none.
             return proofs.contains { $0.sum == sum }
         }
     }

@@ -6,7 +6,7 @@ import Messages
 enum FingerprintBatch: PeerBatch {
     struct Item: Sendable {
         var order: MarkerOrder
-        /// Called with the sum of the fingerprints, or with nil if the broker does not tell it.
+        /// Called with the sum of the fingerprints, or with nil if the broker has no answer yet.
         var completion: @Sendable (Int64?) -> Void
     }
 

@@ -45,7 +45,7 @@ struct MarkerWriter: Sendable {
         self.write(orders, at: places[...], on: loop, results)
     }
 
-    /// The sum of the fingerprints of what the order would commit; nil if a partition cannot tell now.
+    /// The sum of the fingerprints of what the order would commit; nil if a partition has no final one here.
     func fingerprintSum(of order: MarkerOrder) -> Int64? {
         var sum: Int64 = 0
         for name in order.partitions {

@@ -32,8 +32,7 @@ package final class TransactionService: Sendable {
         self.additionQueues = PeerQueues(services: services, access: access, name: "transaction-partitions")
         let sender = MarkerSender(
             services: services, writer: self.writer, queues: self.markerQueues,
-            fingerprintQueues: self.fingerprintQueues,
-            producerIDs: producerIDs)
+            fingerprintQueues: self.fingerprintQueues, producerIDs: producerIDs)
         let settings = services.configuration.settings
         self.shards = CoordinatorShards(
             topic: InternalTopic.transactions, services: services,
