@@ -13,6 +13,9 @@ struct MessageRendererTests {
                 Part: Part 2+ tag 0 {
                     TopicId: uuid 2+
                 }
+                Items: [Item] 0+ {
+                    Partitions: [int32] 0+ nullable
+                }
             }
             """
         let message = try #require(try SchemaParser.messages(in: schema).first)
@@ -43,6 +46,7 @@ struct MessageRendererTests {
             public var `default`: String = ""
             /// Versions 2+.
             public var part: Part = Part()
+            public var items: [Item] = []
 
             public init() {}
 
@@ -50,27 +54,17 @@ struct MessageRendererTests {
                 guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
                 let flexible = version >= 2
                 self.brokerId = NodeID(rawValue: try reader.readInt32())
-                if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 1) {
-                    var elements: [String] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try reader.readString(compact: flexible))
-                    }
-                    self.names = elements
-                } else if version >= 1 {
-                    self.names = nil
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.names = try reader.readNullableArray(elementSizeMin: 1, version: version, flexible: flexible, nullable: version >= 1)
                 if version >= 1 && version <= 2 {
                     self.default = try reader.readString(compact: flexible)
                 }
+                self.items = try reader.readArray(elementSizeMin: 2, version: version, flexible: flexible)
                 if flexible {
                     var tagged = try reader.readTaggedFields()
                     while let tag = try reader.nextTaggedField(&tagged) {
                         switch tag {
                         case 0:
-                            self.part = try Part(from: &reader, version: version)
+                            self.part = try Part(from: &reader, version: version, flexible: flexible)
                         default:
                             try reader.skipTaggedField(tagged)
                         }
@@ -82,24 +76,18 @@ struct MessageRendererTests {
                 precondition(Self.validVersions.contains(version))
                 let flexible = version >= 2
                 writer.writeInt32(self.brokerId.rawValue)
-                if let elements = self.names {
-                    writer.writeCount(elements.count, compact: flexible)
-                    for element in elements {
-                        writer.writeString(element, compact: flexible)
-                    }
-                } else {
-                    writer.writeCount(version >= 1 ? -1 : 0, compact: flexible)
-                }
+                writer.writeNullableArray(self.names, version: version, flexible: flexible, nullable: version >= 1)
                 if version >= 1 && version <= 2 {
                     writer.writeString(self.default, compact: flexible)
                 }
+                writer.writeArray(self.items, version: version, flexible: flexible)
                 if flexible {
                     var taggedFieldCount: UInt32 = 0
                     if self.part != Part() { taggedFieldCount += 1 }
                     writer.writeUnsignedVarint(taggedFieldCount)
                     if self.part != Part() {
                         let start = writer.beginTaggedField(0)
-                        self.part.encode(into: &writer, version: version)
+                        self.part.encode(into: &writer, version: version, flexible: flexible)
                         writer.endTaggedField(from: start)
                     }
                 }
@@ -110,14 +98,34 @@ struct MessageRendererTests {
 
                 public init() {}
 
-                init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+                init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
                     self.topicId = TopicID(try reader.readUUID())
                     try reader.skipTaggedFields()
                 }
 
-                func encode(into writer: inout ByteWriter, version: Int16) {
+                func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
                     writer.writeUUID(self.topicId.uuid)
                     writer.writeUnsignedVarint(0)
+                }
+            }
+
+            public struct Item: Sendable, ArrayElement {
+                public var partitions: [PartitionIndex]? = []
+
+                public init() {}
+
+                init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+                    self.partitions = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: flexible)
+                    if flexible {
+                        try reader.skipTaggedFields()
+                    }
+                }
+
+                func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+                    writer.writeNullableArray(self.partitions, version: version, flexible: flexible)
+                    if flexible {
+                        writer.writeUnsignedVarint(0)
+                    }
                 }
             }
         }

@@ -69,6 +69,7 @@ struct SchemaParserTests {
             ("data X versions 0 {\n  A: int32 0 = one\n}", 2),
             ("data X versions 0 {\n  A: string 0 = null\n}", 2),
             ("data X versions 0 {\n  A: [[int32]] 0\n}", 2),
+            ("data X versions 0 {\n  A: [string] 0 inflexible\n}", 2),
             ("data X versions 0 {\n  A: P 0 {\n    struct Q 0 {\n    }\n  }\n}", 3),
         ])
     func refusals(text: String, line: Int) {

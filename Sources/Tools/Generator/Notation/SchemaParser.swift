@@ -92,7 +92,7 @@ package struct SchemaParser {
             case "entity": field.entityType = String(try words.next("an entity type"))
             case "ignorable": field.isIgnorable = true
             case "mapkey": field.isMapKey = true
-            case "inflexible": field.isInflexible = true
+            case "inflexible" where field.type == .string || field.type == .bytes: field.isInflexible = true
             default: throw words.error("unknown attribute \(word)")
             }
         }

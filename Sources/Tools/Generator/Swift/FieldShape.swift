@@ -77,6 +77,16 @@ struct FieldShape {
         return groups
     }
 
+    /// What follows `read` or `write` in the call that decodes or encodes an array.
+    func arrayCall(_ firstArgument: String, compact: String) -> String {
+        let arguments = "\(firstArgument), version: version, flexible: \(compact)"
+        return switch self.nullability {
+        case .never: "Array(\(arguments))"
+        case .always: "NullableArray(\(arguments))"
+        case .when(let condition): "NullableArray(\(arguments), nullable: \(condition))"
+        }
+    }
+
     /// The condition for encoding a tagged field: it differs from its default.
     var differsFromDefault: String {
         let property = "self.\(self.name)"

@@ -2,13 +2,16 @@ extension MessageRenderer {
     func decoder(
         of structure: MessageLayout.Structure, _ shapes: [FieldShape], isMessage: Bool, to source: inout SwiftSource
     ) {
-        let access = isMessage ? "public " : ""
-        source.block("\(access)init(from reader: inout ByteReader, version: Int16) throws(DecodeError)") { source in
+        let signature =
+            isMessage
+            ? "public init(from reader: inout ByteReader, version: Int16)"
+            : "init(from reader: inout ByteReader, version: Int16, flexible: Bool)"
+        source.block("\(signature) throws(DecodeError)") { source in
             if isMessage {
                 source.line(
                     "guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }")
+                self.declareFlexible(in: structure, to: &source)
             }
-            self.declareFlexible(in: structure, to: &source)
             for group in FieldShape.grouped(shapes.filter { $0.field.tag == nil }) {
                 source.when(group.condition) { source in
                     for shape in group.shapes { self.read(shape, in: structure, to: &source) }
@@ -49,9 +52,10 @@ extension MessageRenderer {
         let compact = self.compactness(in: structure, shape.field)
         switch shape.field.type {
         case .array(let element):
-            self.readArray(shape, of: element, compact: compact, to: &source)
+            let size = max(1, self.layout.sizeMin(of: element, in: shape.versions))
+            source.line("\(property) = try reader.read\(shape.arrayCall("elementSizeMin: \(size)", compact: compact))")
         case .structure(let name):
-            let read = "\(name)(from: &reader, version: version)"
+            let read = "\(name)(from: &reader, version: version, flexible: \(compact))"
             // Nullable structures begin with a varint in tagged fields and with a byte otherwise.
             let isNull = shape.field.tag == nil ? "readInt8() < 0" : "readUnsignedVarint() == 0"
             self.readNullable(
@@ -71,7 +75,7 @@ extension MessageRenderer {
                 shape, to: &source, present: "\(property) = try reader.readRecords(compact: \(compact))",
                 required: "\(property) = .bytes(try reader.readBytes(compact: \(compact)))")
         default:
-            source.line("\(property) = \(self.readElement(shape.field.type, shape.element, compact: compact))")
+            source.line("\(property) = \(shape.element.wrap("try reader.read\(shape.field.type.primitiveName)()"))")
         }
     }
 
@@ -93,55 +97,6 @@ extension MessageRenderer {
             source.line("} else {")
             source.indented { $0.line(required) }
             source.line("}")
-        }
-    }
-
-    private func readArray(
-        _ shape: FieldShape, of element: FieldType, compact: String, to source: inout SwiftSource
-    ) {
-        let property = "self.\(shape.name)"
-        let size = max(1, self.layout.sizeMin(of: element, in: shape.versions))
-        source.line("if let count = try reader.readArrayCount(compact: \(compact), elementSizeMin: \(size)) {")
-        source.indented { source in
-            source.line("var elements: [\(shape.element.name)] = []")
-            source.line("elements.reserveCapacity(count)")
-            source.block("for _ in 0..<count") { source in
-                source.line("elements.append(\(self.readElement(element, shape.element, compact: compact)))")
-            }
-            source.line("\(property) = elements")
-        }
-        switch shape.nullability {
-        case .never:
-            source.line("} else {")
-            source.indented { $0.line("throw reader.failure(.unexpectedNull)") }
-        case .always:
-            source.line("} else {")
-            source.indented { $0.line("\(property) = nil") }
-        case .when(let condition):
-            source.line("} else if \(condition) {")
-            source.indented { $0.line("\(property) = nil") }
-            source.line("} else {")
-            source.indented { $0.line("throw reader.failure(.unexpectedNull)") }
-        }
-        source.line("}")
-    }
-
-    private func readElement(_ type: FieldType, _ swift: SwiftType, compact: String) -> String {
-        switch type {
-        case .bool: swift.wrap("try reader.readBoolean()")
-        case .int8: swift.wrap("try reader.readInt8()")
-        case .int16: swift.wrap("try reader.readInt16()")
-        case .uint16: swift.wrap("try reader.readUInt16()")
-        case .int32: swift.wrap("try reader.readInt32()")
-        case .uint32: swift.wrap("try reader.readUInt32()")
-        case .int64: swift.wrap("try reader.readInt64()")
-        case .float64: swift.wrap("try reader.readFloat64()")
-        case .uuid: swift.wrap("try reader.readUUID()")
-        case .string: "try reader.readString(compact: \(compact))"
-        case .bytes: "try reader.readBytes(compact: \(compact))"
-        case .records: ".bytes(try reader.readBytes(compact: \(compact)))"
-        case .structure(let name): "try \(name)(from: &reader, version: version)"
-        case .array: preconditionFailure("an element is never an array")
         }
     }
 }

@@ -2,10 +2,15 @@ extension MessageRenderer {
     func encoder(
         of structure: MessageLayout.Structure, _ shapes: [FieldShape], isMessage: Bool, to source: inout SwiftSource
     ) {
-        let access = isMessage ? "public " : ""
-        source.block("\(access)func encode(into writer: inout ByteWriter, version: Int16)") { source in
-            if isMessage { source.line("precondition(Self.validVersions.contains(version))") }
-            self.declareFlexible(in: structure, to: &source)
+        let signature =
+            isMessage
+            ? "public func encode(into writer: inout ByteWriter, version: Int16)"
+            : "func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool)"
+        source.block(signature) { source in
+            if isMessage {
+                source.line("precondition(Self.validVersions.contains(version))")
+                self.declareFlexible(in: structure, to: &source)
+            }
             for group in FieldShape.grouped(shapes.filter { $0.field.tag == nil }) {
                 source.when(group.condition) { source in
                     for shape in group.shapes { self.write(shape, in: structure, to: &source) }
@@ -48,10 +53,10 @@ extension MessageRenderer {
         let property = "self.\(shape.name)"
         let compact = self.compactness(in: structure, shape.field)
         switch shape.field.type {
-        case .array(let element):
-            self.writeArray(shape, of: element, compact: compact, to: &source)
+        case .array:
+            source.line("writer.write\(shape.arrayCall(property, compact: compact))")
         case .structure:
-            self.writeStructure(shape, to: &source)
+            self.writeStructure(shape, compact: compact, to: &source)
         case .string, .bytes:
             // Error messages may contain data of clients, so they are truncated if they are too long.
             let isText = shape.field.type == .string && shape.field.name.hasSuffix("ErrorMessage")
@@ -78,14 +83,15 @@ extension MessageRenderer {
                 }
             source.line("writer.writeRecords(\(property), compact: \(compact)\(nullable))")
         default:
-            source.line(self.writeElement(shape.field.type, shape.element, property, compact: compact))
+            source.line("writer.write\(shape.field.type.primitiveName)(\(shape.element.unwrap(property)))")
         }
     }
 
-    private func writeStructure(_ shape: FieldShape, to source: inout SwiftSource) {
+    private func writeStructure(_ shape: FieldShape, compact: String, to source: inout SwiftSource) {
         let property = "self.\(shape.name)"
+        let encode = "encode(into: &writer, version: version, flexible: \(compact))"
         guard shape.isOptional else {
-            source.line("\(property).encode(into: &writer, version: version)")
+            source.line("\(property).\(encode)")
             return
         }
         // Nullable structures begin with a varint in tagged fields and with a byte otherwise.
@@ -95,59 +101,10 @@ extension MessageRenderer {
         source.line("if let value = \(property) {")
         source.indented { source in
             source.line("writer.\(present)")
-            source.line("value.encode(into: &writer, version: version)")
+            source.line("value.\(encode)")
         }
         source.line("} else {")
         source.indented { $0.line("writer.\(absent)") }
         source.line("}")
-    }
-
-    private func writeArray(
-        _ shape: FieldShape, of element: FieldType, compact: String, to source: inout SwiftSource
-    ) {
-        let property = "self.\(shape.name)"
-        guard shape.isOptional else {
-            self.writeElements(of: property, shape, element, compact: compact, to: &source)
-            return
-        }
-        let count =
-            switch shape.nullability {
-            case .never: "0"
-            case .always: "-1"
-            case .when(let condition): "\(condition) ? -1 : 0"
-            }
-        source.line("if let elements = \(property) {")
-        source.indented { self.writeElements(of: "elements", shape, element, compact: compact, to: &$0) }
-        source.line("} else {")
-        source.indented { $0.line("writer.writeCount(\(count), compact: \(compact))") }
-        source.line("}")
-    }
-
-    private func writeElements(
-        of array: String, _ shape: FieldShape, _ element: FieldType, compact: String, to source: inout SwiftSource
-    ) {
-        source.line("writer.writeCount(\(array).count, compact: \(compact))")
-        source.block("for element in \(array)") { source in
-            source.line(self.writeElement(element, shape.element, "element", compact: compact))
-        }
-    }
-
-    private func writeElement(_ type: FieldType, _ swift: SwiftType, _ value: String, compact: String) -> String {
-        switch type {
-        case .bool: "writer.writeBoolean(\(swift.unwrap(value)))"
-        case .int8: "writer.writeInt8(\(swift.unwrap(value)))"
-        case .int16: "writer.writeInt16(\(swift.unwrap(value)))"
-        case .uint16: "writer.writeUInt16(\(swift.unwrap(value)))"
-        case .int32: "writer.writeInt32(\(swift.unwrap(value)))"
-        case .uint32: "writer.writeUInt32(\(swift.unwrap(value)))"
-        case .int64: "writer.writeInt64(\(swift.unwrap(value)))"
-        case .float64: "writer.writeFloat64(\(swift.unwrap(value)))"
-        case .uuid: "writer.writeUUID(\(swift.unwrap(value)))"
-        case .string: "writer.writeString(\(value), compact: \(compact))"
-        case .bytes: "writer.writeBytes(\(value), compact: \(compact))"
-        case .records: "writer.writeRecords(\(value), compact: \(compact))"
-        case .structure: "\(value).encode(into: &writer, version: version)"
-        case .array: preconditionFailure("an element is never an array")
-        }
     }
 }

@@ -32,7 +32,7 @@ package struct MessageRenderer {
         let isMessage = structure.name == self.message.name
         let shapes = structure.fields.compactMap { FieldShape($0, in: structure) }
         if isMessage { self.summary.forEach { source.line($0) } }
-        let conformances = (isMessage ? self.conformance : "Sendable") + (structure.isCompared ? ", Equatable" : "")
+        let conformances = self.conformance(of: structure) + (structure.isCompared ? ", Equatable" : "")
         source.block("public struct \(structure.name): \(conformances)") { source in
             if isMessage {
                 self.constants(to: &source)
@@ -65,8 +65,13 @@ package struct MessageRenderer {
         }
     }
 
-    private var conformance: String {
-        switch self.message.kind {
+    private func conformance(of structure: MessageLayout.Structure) -> String {
+        guard structure.name == self.message.name else {
+            let array = FieldType.array(.structure(structure.name))
+            let isElement = self.layout.structures.contains { $0.fields.contains { $0.type == array } }
+            return isElement ? "Sendable, ArrayElement" : "Sendable"
+        }
+        return switch self.message.kind {
         case .request: "KafkaRequest"
         case .response: "KafkaResponse"
         default: "KafkaMessage"
@@ -107,7 +112,7 @@ package struct MessageRenderer {
         return first <= structure.versions.lowest ? "true" : "flexible"
     }
 
-    /// Declares `let flexible = ...` if a field or the tagged fields need it.
+    /// Declares `let flexible = ...` if a field or the tagged fields need it. Structures get it as an argument.
     func declareFlexible(in structure: MessageLayout.Structure, to source: inout SwiftSource) {
         guard self.compactness(in: structure) == "flexible", let first = self.message.flexibleFrom else { return }
         source.line("let flexible = version >= \(first)")

@@ -45,6 +45,24 @@ struct SwiftType: Equatable {
     }
 }
 
+extension FieldType {
+    /// What follows `read` and `write` in the methods for a type of fixed width.
+    var primitiveName: String {
+        switch self {
+        case .bool: "Boolean"
+        case .int8: "Int8"
+        case .int16: "Int16"
+        case .uint16: "UInt16"
+        case .int32: "Int32"
+        case .uint32: "UInt32"
+        case .int64: "Int64"
+        case .float64: "Float64"
+        case .uuid: "UUID"
+        case .string, .bytes, .records, .structure, .array: preconditionFailure("\(self) has no fixed width")
+        }
+    }
+}
+
 /// Maps fields to the types of `ApusCore`. Paths take precedence over entity types, and these over names. Other fields
 /// keep their primitive type.
 enum SwiftTypeTable {

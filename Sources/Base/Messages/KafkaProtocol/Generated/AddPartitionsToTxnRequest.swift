@@ -28,32 +28,14 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 3
         if version >= 4 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 14) {
-                var elements: [AddPartitionsToTxnTransaction] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AddPartitionsToTxnTransaction(from: &reader, version: version))
-                }
-                self.transactions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.transactions = try reader.readArray(elementSizeMin: 14, version: version, flexible: flexible)
         }
         if version <= 3 {
             self.v3AndBelowTransactionalId = try reader.readString(compact: flexible)
             reader.weighElements(by: self.v3AndBelowTransactionalId)
             self.v3AndBelowProducerId = ProducerID(rawValue: try reader.readInt64())
             self.v3AndBelowProducerEpoch = ProducerEpoch(rawValue: try reader.readInt16())
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [AddPartitionsToTxnTopic] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AddPartitionsToTxnTopic(from: &reader, version: version))
-                }
-                self.v3AndBelowTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.v3AndBelowTopics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         }
         if flexible {
             try reader.skipTaggedFields()
@@ -64,26 +46,20 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 3
         if version >= 4 {
-            writer.writeCount(self.transactions.count, compact: flexible)
-            for element in self.transactions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.transactions, version: version, flexible: flexible)
         }
         if version <= 3 {
             writer.writeString(self.v3AndBelowTransactionalId, compact: flexible)
             writer.writeInt64(self.v3AndBelowProducerId.rawValue)
             writer.writeInt16(self.v3AndBelowProducerEpoch.rawValue)
-            writer.writeCount(self.v3AndBelowTopics.count, compact: flexible)
-            for element in self.v3AndBelowTopics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.v3AndBelowTopics, version: version, flexible: flexible)
         }
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AddPartitionsToTxnTransaction: Sendable {
+    public struct AddPartitionsToTxnTransaction: Sendable, ArrayElement {
         public var transactionalId: String = ""
         public var producerId: ProducerID = 0
         public var producerEpoch: ProducerEpoch = 0
@@ -92,70 +68,44 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.transactionalId = try reader.readString(compact: true)
             reader.weighElements(by: self.transactionalId)
             self.producerId = ProducerID(rawValue: try reader.readInt64())
             self.producerEpoch = ProducerEpoch(rawValue: try reader.readInt16())
             self.verifyOnly = try reader.readBoolean()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [AddPartitionsToTxnTopic] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AddPartitionsToTxnTopic(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.transactionalId, compact: true)
             writer.writeInt64(self.producerId.rawValue)
             writer.writeInt16(self.producerEpoch.rawValue)
             writer.writeBoolean(self.verifyOnly)
-            writer.writeCount(self.topics.count, compact: true)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AddPartitionsToTxnTopic: Sendable {
+    public struct AddPartitionsToTxnTopic: Sendable, ArrayElement {
         public var name: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 3
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             reader.weighElements(by: self.name)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 3
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }

@@ -24,28 +24,10 @@ public struct AddPartitionsToTxnResponse: KafkaResponse {
         self.throttleTimeMs = try reader.readInt32()
         if version >= 4 {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [AddPartitionsToTxnResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AddPartitionsToTxnResult(from: &reader, version: version))
-                }
-                self.resultsByTransaction = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.resultsByTransaction = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         }
         if version <= 3 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [AddPartitionsToTxnTopicResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AddPartitionsToTxnTopicResult(from: &reader, version: version))
-                }
-                self.resultsByTopicV3AndBelow = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.resultsByTopicV3AndBelow = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         }
         if flexible {
             try reader.skipTaggedFields()
@@ -58,98 +40,65 @@ public struct AddPartitionsToTxnResponse: KafkaResponse {
         writer.writeInt32(self.throttleTimeMs)
         if version >= 4 {
             writer.writeInt16(self.errorCode.rawValue)
-            writer.writeCount(self.resultsByTransaction.count, compact: flexible)
-            for element in self.resultsByTransaction {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.resultsByTransaction, version: version, flexible: flexible)
         }
         if version <= 3 {
-            writer.writeCount(self.resultsByTopicV3AndBelow.count, compact: flexible)
-            for element in self.resultsByTopicV3AndBelow {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.resultsByTopicV3AndBelow, version: version, flexible: flexible)
         }
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AddPartitionsToTxnResult: Sendable {
+    public struct AddPartitionsToTxnResult: Sendable, ArrayElement {
         public var transactionalId: String = ""
         public var topicResults: [AddPartitionsToTxnTopicResult] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.transactionalId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [AddPartitionsToTxnTopicResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AddPartitionsToTxnTopicResult(from: &reader, version: version))
-                }
-                self.topicResults = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topicResults = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.transactionalId, compact: true)
-            writer.writeCount(self.topicResults.count, compact: true)
-            for element in self.topicResults {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topicResults, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AddPartitionsToTxnTopicResult: Sendable {
+    public struct AddPartitionsToTxnTopicResult: Sendable, ArrayElement {
         public var name: String = ""
         public var resultsByPartition: [AddPartitionsToTxnPartitionResult] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 3
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-                var elements: [AddPartitionsToTxnPartitionResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AddPartitionsToTxnPartitionResult(from: &reader, version: version))
-                }
-                self.resultsByPartition = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.resultsByPartition = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 3
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.resultsByPartition.count, compact: flexible)
-            for element in self.resultsByPartition {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.resultsByPartition, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct AddPartitionsToTxnPartitionResult: Sendable {
+    public struct AddPartitionsToTxnPartitionResult: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var partitionErrorCode: ErrorCode = .noError
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 3
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.partitionErrorCode = ErrorCode(rawValue: try reader.readInt16())
             if flexible {
@@ -157,8 +106,7 @@ public struct AddPartitionsToTxnResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 3
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.partitionErrorCode.rawValue)
             if flexible {

@@ -18,16 +18,7 @@ public struct AlterClientQuotasRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 1
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [EntryData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try EntryData(from: &reader, version: version))
-            }
-            self.entries = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.entries = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         self.validateOnly = try reader.readBoolean()
         if flexible {
             try reader.skipTaggedFields()
@@ -37,73 +28,43 @@ public struct AlterClientQuotasRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 1
-        writer.writeCount(self.entries.count, compact: flexible)
-        for element in self.entries {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.entries, version: version, flexible: flexible)
         writer.writeBoolean(self.validateOnly)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct EntryData: Sendable {
+    public struct EntryData: Sendable, ArrayElement {
         public var entity: [EntityData] = []
         public var ops: [OpData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [EntityData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try EntityData(from: &reader, version: version))
-                }
-                self.entity = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 11) {
-                var elements: [OpData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OpData(from: &reader, version: version))
-                }
-                self.ops = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.entity = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
+            self.ops = try reader.readArray(elementSizeMin: 11, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
-            writer.writeCount(self.entity.count, compact: flexible)
-            for element in self.entity {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.ops.count, compact: flexible)
-            for element in self.ops {
-                element.encode(into: &writer, version: version)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            writer.writeArray(self.entity, version: version, flexible: flexible)
+            writer.writeArray(self.ops, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct EntityData: Sendable {
+    public struct EntityData: Sendable, ArrayElement {
         public var entityType: String = ""
         public var entityName: String? = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.entityType = try reader.readString(compact: flexible)
             self.entityName = try reader.readNullableString(compact: flexible)
             if flexible {
@@ -111,8 +72,7 @@ public struct AlterClientQuotasRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.entityType, compact: flexible)
             writer.writeNullableString(self.entityName, compact: flexible)
             if flexible {
@@ -121,15 +81,14 @@ public struct AlterClientQuotasRequest: KafkaRequest {
         }
     }
 
-    public struct OpData: Sendable {
+    public struct OpData: Sendable, ArrayElement {
         public var key: String = ""
         public var value: Double = 0
         public var remove: Bool = false
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.key = try reader.readString(compact: flexible)
             self.value = try reader.readFloat64()
             self.remove = try reader.readBoolean()
@@ -138,8 +97,7 @@ public struct AlterClientQuotasRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.key, compact: flexible)
             writer.writeFloat64(self.value)
             writer.writeBoolean(self.remove)

@@ -17,16 +17,7 @@ public struct AlterClientQuotasResponse: KafkaResponse {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 1
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 5) {
-            var elements: [EntryData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try EntryData(from: &reader, version: version))
-            }
-            self.entries = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.entries = try reader.readArray(elementSizeMin: 5, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -36,63 +27,45 @@ public struct AlterClientQuotasResponse: KafkaResponse {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 1
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.entries.count, compact: flexible)
-        for element in self.entries {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.entries, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct EntryData: Sendable {
+    public struct EntryData: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = ""
         public var entity: [EntityData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [EntityData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try EntityData(from: &reader, version: version))
-                }
-                self.entity = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.entity = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: flexible)
-            writer.writeCount(self.entity.count, compact: flexible)
-            for element in self.entity {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.entity, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct EntityData: Sendable {
+    public struct EntityData: Sendable, ArrayElement {
         public var entityType: String = ""
         public var entityName: String? = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.entityType = try reader.readString(compact: flexible)
             self.entityName = try reader.readNullableString(compact: flexible)
             if flexible {
@@ -100,8 +73,7 @@ public struct AlterClientQuotasResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.entityType, compact: flexible)
             writer.writeNullableString(self.entityName, compact: flexible)
             if flexible {

@@ -18,16 +18,7 @@ public struct AlterConfigsRequest: KafkaRequest, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-            var elements: [AlterConfigsResource] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try AlterConfigsResource(from: &reader, version: version))
-            }
-            self.resources = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.resources = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
         self.validateOnly = try reader.readBoolean()
         if flexible {
             try reader.skipTaggedFields()
@@ -37,65 +28,47 @@ public struct AlterConfigsRequest: KafkaRequest, Equatable {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
-        writer.writeCount(self.resources.count, compact: flexible)
-        for element in self.resources {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.resources, version: version, flexible: flexible)
         writer.writeBoolean(self.validateOnly)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AlterConfigsResource: Sendable, Equatable {
+    public struct AlterConfigsResource: Sendable, ArrayElement, Equatable {
         public var resourceType: Int8 = 0
         public var resourceName: String = ""
         public var configs: [AlterableConfig] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.resourceType = try reader.readInt8()
             self.resourceName = try reader.readString(compact: flexible)
             reader.weighElements(by: self.resourceName)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [AlterableConfig] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AlterableConfig(from: &reader, version: version))
-                }
-                self.configs = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.configs = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt8(self.resourceType)
             writer.writeString(self.resourceName, compact: flexible)
-            writer.writeCount(self.configs.count, compact: flexible)
-            for element in self.configs {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.configs, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct AlterableConfig: Sendable, Equatable {
+    public struct AlterableConfig: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var value: String? = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             self.value = try reader.readNullableString(compact: flexible)
             if flexible {
@@ -103,8 +76,7 @@ public struct AlterConfigsRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
             writer.writeNullableString(self.value, compact: flexible)
             if flexible {

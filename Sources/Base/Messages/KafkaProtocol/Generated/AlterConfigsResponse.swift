@@ -17,16 +17,7 @@ public struct AlterConfigsResponse: KafkaResponse, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-            var elements: [AlterConfigsResourceResponse] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try AlterConfigsResourceResponse(from: &reader, version: version))
-            }
-            self.responses = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.responses = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -36,16 +27,13 @@ public struct AlterConfigsResponse: KafkaResponse, Equatable {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.responses.count, compact: flexible)
-        for element in self.responses {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.responses, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AlterConfigsResourceResponse: Sendable, Equatable {
+    public struct AlterConfigsResourceResponse: Sendable, ArrayElement, Equatable {
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = ""
         public var resourceType: Int8 = 0
@@ -53,8 +41,7 @@ public struct AlterConfigsResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: flexible)
             self.resourceType = try reader.readInt8()
@@ -64,8 +51,7 @@ public struct AlterConfigsResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: flexible)
             writer.writeInt8(self.resourceType)

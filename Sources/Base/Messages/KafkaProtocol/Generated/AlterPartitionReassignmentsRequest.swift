@@ -24,16 +24,7 @@ public struct AlterPartitionReassignmentsRequest: KafkaRequest, Equatable {
         if version >= 1 {
             self.allowReplicationFactorChange = try reader.readBoolean()
         }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [ReassignableTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ReassignableTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -43,76 +34,45 @@ public struct AlterPartitionReassignmentsRequest: KafkaRequest, Equatable {
         if version >= 1 {
             writer.writeBoolean(self.allowReplicationFactorChange)
         }
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct ReassignableTopic: Sendable, Equatable {
+    public struct ReassignableTopic: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitions: [ReassignablePartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             reader.weighElements(by: self.name)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-                var elements: [ReassignablePartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try ReassignablePartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct ReassignablePartition: Sendable, Equatable {
+    public struct ReassignablePartition: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var replicas: [NodeID]? = nil
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.replicas = elements
-            } else {
-                self.replicas = nil
-            }
+            self.replicas = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
-            if let elements = self.replicas {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.replicas, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

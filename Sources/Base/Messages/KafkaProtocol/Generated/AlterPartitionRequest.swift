@@ -21,16 +21,7 @@ public struct AlterPartitionRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.brokerId = NodeID(rawValue: try reader.readInt32())
         self.brokerEpoch = BrokerEpoch(rawValue: try reader.readInt64())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TopicData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicData(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -38,14 +29,11 @@ public struct AlterPartitionRequest: KafkaRequest, Equatable {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.brokerId.rawValue)
         writer.writeInt64(self.brokerEpoch.rawValue)
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicData: Sendable, Equatable {
+    public struct TopicData: Sendable, ArrayElement, Equatable {
         /// Versions 0-1.
         public var topicName: String = ""
         /// Versions 2+.
@@ -54,7 +42,7 @@ public struct AlterPartitionRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 1 {
                 self.topicName = try reader.readString(compact: true)
                 reader.weighElements(by: self.topicName)
@@ -62,35 +50,23 @@ public struct AlterPartitionRequest: KafkaRequest, Equatable {
             if version >= 2 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 14) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 14, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 1 {
                 writer.writeString(self.topicName, compact: true)
             }
             if version >= 2 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionData: Sendable, Equatable {
+    public struct PartitionData: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var leaderEpoch: LeaderEpoch = 0
         /// Versions 0-2.
@@ -103,32 +79,14 @@ public struct AlterPartitionRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             if version <= 2 {
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.newIsr = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.newIsr = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             }
             if version >= 3 {
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 13) {
-                    var elements: [BrokerState] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try BrokerState(from: &reader, version: version))
-                    }
-                    self.newIsrWithEpochs = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.newIsrWithEpochs = try reader.readArray(elementSizeMin: 13, version: version, flexible: true)
             }
             if version >= 1 {
                 self.leaderRecoveryState = try reader.readInt8()
@@ -137,20 +95,14 @@ public struct AlterPartitionRequest: KafkaRequest, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
             if version <= 2 {
-                writer.writeCount(self.newIsr.count, compact: true)
-                for element in self.newIsr {
-                    writer.writeInt32(element.rawValue)
-                }
+                writer.writeArray(self.newIsr, version: version, flexible: true)
             }
             if version >= 3 {
-                writer.writeCount(self.newIsrWithEpochs.count, compact: true)
-                for element in self.newIsrWithEpochs {
-                    element.encode(into: &writer, version: version)
-                }
+                writer.writeArray(self.newIsrWithEpochs, version: version, flexible: true)
             }
             if version >= 1 {
                 writer.writeInt8(self.leaderRecoveryState)
@@ -160,19 +112,19 @@ public struct AlterPartitionRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct BrokerState: Sendable, Equatable {
+    public struct BrokerState: Sendable, ArrayElement, Equatable {
         public var brokerId: NodeID = 0
         public var brokerEpoch: BrokerEpoch = -1
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.brokerId = NodeID(rawValue: try reader.readInt32())
             self.brokerEpoch = BrokerEpoch(rawValue: try reader.readInt64())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.brokerId.rawValue)
             writer.writeInt64(self.brokerEpoch.rawValue)
             writer.writeUnsignedVarint(0)

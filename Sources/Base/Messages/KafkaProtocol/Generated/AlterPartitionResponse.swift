@@ -18,16 +18,7 @@ public struct AlterPartitionResponse: KafkaResponse, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.throttleTimeMs = try reader.readInt32()
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TopicData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicData(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -35,14 +26,11 @@ public struct AlterPartitionResponse: KafkaResponse, Equatable {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.throttleTimeMs)
         writer.writeInt16(self.errorCode.rawValue)
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicData: Sendable, Equatable {
+    public struct TopicData: Sendable, ArrayElement, Equatable {
         /// Versions 0-1.
         public var topicName: String = ""
         /// Versions 2+.
@@ -51,42 +39,30 @@ public struct AlterPartitionResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 1 {
                 self.topicName = try reader.readString(compact: true)
             }
             if version >= 2 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 20) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 20, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 1 {
                 writer.writeString(self.topicName, compact: true)
             }
             if version >= 2 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionData: Sendable, Equatable {
+    public struct PartitionData: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var leaderId: NodeID = 0
@@ -98,21 +74,12 @@ public struct AlterPartitionResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.isr = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.isr = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             if version >= 1 {
                 self.leaderRecoveryState = try reader.readInt8()
             }
@@ -120,15 +87,12 @@ public struct AlterPartitionResponse: KafkaResponse, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeInt32(self.leaderId.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
-            writer.writeCount(self.isr.count, compact: true)
-            for element in self.isr {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.isr, version: version, flexible: true)
             if version >= 1 {
                 writer.writeInt8(self.leaderRecoveryState)
             }

@@ -18,16 +18,7 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [AlterReplicaLogDir] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try AlterReplicaLogDir(from: &reader, version: version))
-            }
-            self.dirs = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.dirs = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -36,84 +27,53 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
-        writer.writeCount(self.dirs.count, compact: flexible)
-        for element in self.dirs {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.dirs, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AlterReplicaLogDir: Sendable {
+    public struct AlterReplicaLogDir: Sendable, ArrayElement {
         public var path: String = ""
         public var topics: [AlterReplicaLogDirTopic] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.path = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [AlterReplicaLogDirTopic] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AlterReplicaLogDirTopic(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.path, compact: flexible)
-            writer.writeCount(self.topics.count, compact: flexible)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct AlterReplicaLogDirTopic: Sendable {
+    public struct AlterReplicaLogDirTopic: Sendable, ArrayElement {
         public var name: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             reader.weighElements(by: self.name)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }

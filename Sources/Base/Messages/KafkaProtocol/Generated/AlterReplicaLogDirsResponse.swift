@@ -17,16 +17,7 @@ public struct AlterReplicaLogDirsResponse: KafkaResponse {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [AlterReplicaLogDirTopicResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try AlterReplicaLogDirTopicResult(from: &reader, version: version))
-            }
-            self.results = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.results = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -36,60 +27,42 @@ public struct AlterReplicaLogDirsResponse: KafkaResponse {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.results.count, compact: flexible)
-        for element in self.results {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.results, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AlterReplicaLogDirTopicResult: Sendable {
+    public struct AlterReplicaLogDirTopicResult: Sendable, ArrayElement {
         public var topicName: String = ""
         public var partitions: [AlterReplicaLogDirPartitionResult] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-                var elements: [AlterReplicaLogDirPartitionResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AlterReplicaLogDirPartitionResult(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct AlterReplicaLogDirPartitionResult: Sendable {
+    public struct AlterReplicaLogDirPartitionResult: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             if flexible {
@@ -97,8 +70,7 @@ public struct AlterReplicaLogDirsResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             if flexible {

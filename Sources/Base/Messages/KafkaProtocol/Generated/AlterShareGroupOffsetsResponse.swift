@@ -20,16 +20,7 @@ public struct AlterShareGroupOffsetsResponse: KafkaResponse, Equatable {
         self.throttleTimeMs = try reader.readInt32()
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         self.errorMessage = try reader.readNullableString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 19) {
-            var elements: [AlterShareGroupOffsetsResponseTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try AlterShareGroupOffsetsResponseTopic(from: &reader, version: version))
-            }
-            self.responses = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.responses = try reader.readArray(elementSizeMin: 19, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -38,62 +29,47 @@ public struct AlterShareGroupOffsetsResponse: KafkaResponse, Equatable {
         writer.writeInt32(self.throttleTimeMs)
         writer.writeInt16(self.errorCode.rawValue)
         writer.writeNullableText(self.errorMessage, compact: true)
-        writer.writeCount(self.responses.count, compact: true)
-        for element in self.responses {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.responses, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct AlterShareGroupOffsetsResponseTopic: Sendable, Equatable {
+    public struct AlterShareGroupOffsetsResponseTopic: Sendable, ArrayElement, Equatable {
         public var topicName: String = ""
         public var topicId: TopicID = .zero
         public var partitions: [AlterShareGroupOffsetsResponsePartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 8) {
-                var elements: [AlterShareGroupOffsetsResponsePartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AlterShareGroupOffsetsResponsePartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 8, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: true)
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AlterShareGroupOffsetsResponsePartition: Sendable, Equatable {
+    public struct AlterShareGroupOffsetsResponsePartition: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = nil
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: true)

@@ -17,62 +17,38 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [ScramCredentialDeletion] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ScramCredentialDeletion(from: &reader, version: version))
-            }
-            self.deletions = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 9) {
-            var elements: [ScramCredentialUpsertion] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ScramCredentialUpsertion(from: &reader, version: version))
-            }
-            self.upsertions = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.deletions = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+        self.upsertions = try reader.readArray(elementSizeMin: 9, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.deletions.count, compact: true)
-        for element in self.deletions {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.upsertions.count, compact: true)
-        for element in self.upsertions {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.deletions, version: version, flexible: true)
+        writer.writeArray(self.upsertions, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct ScramCredentialDeletion: Sendable {
+    public struct ScramCredentialDeletion: Sendable, ArrayElement {
         public var name: String = ""
         public var mechanism: Int8 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.mechanism = try reader.readInt8()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt8(self.mechanism)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct ScramCredentialUpsertion: Sendable {
+    public struct ScramCredentialUpsertion: Sendable, ArrayElement {
         public var name: String = ""
         public var mechanism: Int8 = 0
         public var iterations: Int32 = 0
@@ -81,7 +57,7 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.mechanism = try reader.readInt8()
             self.iterations = try reader.readInt32()
@@ -90,7 +66,7 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt8(self.mechanism)
             writer.writeInt32(self.iterations)

@@ -27,16 +27,7 @@ public struct ApiVersionsResponse: KafkaResponse {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 3
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-            var elements: [ApiVersion] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ApiVersion(from: &reader, version: version))
-            }
-            self.apiKeys = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.apiKeys = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
         if version >= 1 {
             self.throttleTimeMs = try reader.readInt32()
         }
@@ -45,29 +36,11 @@ public struct ApiVersionsResponse: KafkaResponse {
             while let tag = try reader.nextTaggedField(&tagged) {
                 switch tag {
                 case 0:
-                    if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-                        var elements: [SupportedFeatureKey] = []
-                        elements.reserveCapacity(count)
-                        for _ in 0..<count {
-                            elements.append(try SupportedFeatureKey(from: &reader, version: version))
-                        }
-                        self.supportedFeatures = elements
-                    } else {
-                        throw reader.failure(.unexpectedNull)
-                    }
+                    self.supportedFeatures = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
                 case 1:
                     self.finalizedFeaturesEpoch = try reader.readInt64()
                 case 2:
-                    if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-                        var elements: [FinalizedFeatureKey] = []
-                        elements.reserveCapacity(count)
-                        for _ in 0..<count {
-                            elements.append(try FinalizedFeatureKey(from: &reader, version: version))
-                        }
-                        self.finalizedFeatures = elements
-                    } else {
-                        throw reader.failure(.unexpectedNull)
-                    }
+                    self.finalizedFeatures = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
                 case 3:
                     self.zkMigrationReady = try reader.readBoolean()
                 default:
@@ -81,10 +54,7 @@ public struct ApiVersionsResponse: KafkaResponse {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 3
         writer.writeInt16(self.errorCode.rawValue)
-        writer.writeCount(self.apiKeys.count, compact: flexible)
-        for element in self.apiKeys {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.apiKeys, version: version, flexible: flexible)
         if version >= 1 {
             writer.writeInt32(self.throttleTimeMs)
         }
@@ -97,10 +67,7 @@ public struct ApiVersionsResponse: KafkaResponse {
             writer.writeUnsignedVarint(taggedFieldCount)
             if !self.supportedFeatures.isEmpty {
                 let start = writer.beginTaggedField(0)
-                writer.writeCount(self.supportedFeatures.count, compact: flexible)
-                for element in self.supportedFeatures {
-                    element.encode(into: &writer, version: version)
-                }
+                writer.writeArray(self.supportedFeatures, version: version, flexible: flexible)
                 writer.endTaggedField(from: start)
             }
             if self.finalizedFeaturesEpoch != -1 {
@@ -110,10 +77,7 @@ public struct ApiVersionsResponse: KafkaResponse {
             }
             if !self.finalizedFeatures.isEmpty {
                 let start = writer.beginTaggedField(2)
-                writer.writeCount(self.finalizedFeatures.count, compact: flexible)
-                for element in self.finalizedFeatures {
-                    element.encode(into: &writer, version: version)
-                }
+                writer.writeArray(self.finalizedFeatures, version: version, flexible: flexible)
                 writer.endTaggedField(from: start)
             }
             if self.zkMigrationReady {
@@ -124,15 +88,14 @@ public struct ApiVersionsResponse: KafkaResponse {
         }
     }
 
-    public struct ApiVersion: Sendable {
+    public struct ApiVersion: Sendable, ArrayElement {
         public var apiKey: Int16 = 0
         public var minVersion: Int16 = 0
         public var maxVersion: Int16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 3
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.apiKey = try reader.readInt16()
             self.minVersion = try reader.readInt16()
             self.maxVersion = try reader.readInt16()
@@ -141,8 +104,7 @@ public struct ApiVersionsResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 3
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.apiKey)
             writer.writeInt16(self.minVersion)
             writer.writeInt16(self.maxVersion)
@@ -152,21 +114,21 @@ public struct ApiVersionsResponse: KafkaResponse {
         }
     }
 
-    public struct SupportedFeatureKey: Sendable {
+    public struct SupportedFeatureKey: Sendable, ArrayElement {
         public var name: String = ""
         public var minVersion: Int16 = 0
         public var maxVersion: Int16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.minVersion = try reader.readInt16()
             self.maxVersion = try reader.readInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt16(self.minVersion)
             writer.writeInt16(self.maxVersion)
@@ -174,21 +136,21 @@ public struct ApiVersionsResponse: KafkaResponse {
         }
     }
 
-    public struct FinalizedFeatureKey: Sendable {
+    public struct FinalizedFeatureKey: Sendable, ArrayElement {
         public var name: String = ""
         public var maxVersionLevel: Int16 = 0
         public var minVersionLevel: Int16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.maxVersionLevel = try reader.readInt16()
             self.minVersionLevel = try reader.readInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt16(self.maxVersionLevel)
             writer.writeInt16(self.minVersionLevel)

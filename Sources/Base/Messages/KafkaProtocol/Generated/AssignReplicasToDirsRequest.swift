@@ -21,16 +21,7 @@ public struct AssignReplicasToDirsRequest: KafkaRequest {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.brokerId = NodeID(rawValue: try reader.readInt32())
         self.brokerEpoch = BrokerEpoch(rawValue: try reader.readInt64())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [DirectoryData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DirectoryData(from: &reader, version: version))
-            }
-            self.directories = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.directories = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -38,86 +29,59 @@ public struct AssignReplicasToDirsRequest: KafkaRequest {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.brokerId.rawValue)
         writer.writeInt64(self.brokerEpoch.rawValue)
-        writer.writeCount(self.directories.count, compact: true)
-        for element in self.directories {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.directories, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DirectoryData: Sendable {
+    public struct DirectoryData: Sendable, ArrayElement {
         public var id: KafkaUUID = .zero
         public var topics: [TopicData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.id = try reader.readUUID()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-                var elements: [TopicData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicData(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.id)
-            writer.writeCount(self.topics.count, compact: true)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicData: Sendable {
+    public struct TopicData: Sendable, ArrayElement {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 5, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionData: Sendable {
+    public struct PartitionData: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeUnsignedVarint(0)
         }

@@ -27,27 +27,9 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Equatable {
         if version >= 1 {
             self.voterId = NodeID(rawValue: try reader.readInt32())
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [TopicData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicData(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if version >= 1 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 5) {
-                var elements: [LeaderEndpoint] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try LeaderEndpoint(from: &reader, version: version))
-                }
-                self.leaderEndpoints = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.leaderEndpoints = try reader.readArray(elementSizeMin: 5, version: version, flexible: flexible)
         }
         if flexible {
             try reader.skipTaggedFields()
@@ -61,60 +43,40 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Equatable {
         if version >= 1 {
             writer.writeInt32(self.voterId.rawValue)
         }
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if version >= 1 {
-            writer.writeCount(self.leaderEndpoints.count, compact: flexible)
-            for element in self.leaderEndpoints {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.leaderEndpoints, version: version, flexible: flexible)
         }
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicData: Sendable, Equatable {
+    public struct TopicData: Sendable, ArrayElement, Equatable {
         public var topicName: String = ""
         public var partitions: [PartitionData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: flexible)
             reader.weighElements(by: self.topicName)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 12) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 12, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct PartitionData: Sendable, Equatable {
+    public struct PartitionData: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         /// Versions 1+.
         public var voterDirectoryId: KafkaUUID = .zero
@@ -123,8 +85,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             if version >= 1 {
                 self.voterDirectoryId = try reader.readUUID()
@@ -136,8 +97,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             if version >= 1 {
                 writer.writeUUID(self.voterDirectoryId)
@@ -150,21 +110,21 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct LeaderEndpoint: Sendable, Equatable {
+    public struct LeaderEndpoint: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var host: String = ""
         public var port: UInt16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)

@@ -19,31 +19,13 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 1
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [TopicData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicData(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             var tagged = try reader.readTaggedFields()
             while let tag = try reader.nextTaggedField(&tagged) {
                 switch tag {
                 case 0:
-                    if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 8) {
-                        var elements: [NodeEndpoint] = []
-                        elements.reserveCapacity(count)
-                        for _ in 0..<count {
-                            elements.append(try NodeEndpoint(from: &reader, version: version))
-                        }
-                        self.nodeEndpoints = elements
-                    } else {
-                        throw reader.failure(.unexpectedNull)
-                    }
+                    self.nodeEndpoints = try reader.readArray(elementSizeMin: 8, version: version, flexible: flexible)
                 default:
                     try reader.skipTaggedField(tagged)
                 }
@@ -55,63 +37,43 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Equatable {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 1
         writer.writeInt16(self.errorCode.rawValue)
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if flexible {
             var taggedFieldCount: UInt32 = 0
             if !self.nodeEndpoints.isEmpty { taggedFieldCount += 1 }
             writer.writeUnsignedVarint(taggedFieldCount)
             if !self.nodeEndpoints.isEmpty {
                 let start = writer.beginTaggedField(0)
-                writer.writeCount(self.nodeEndpoints.count, compact: flexible)
-                for element in self.nodeEndpoints {
-                    element.encode(into: &writer, version: version)
-                }
+                writer.writeArray(self.nodeEndpoints, version: version, flexible: flexible)
                 writer.endTaggedField(from: start)
             }
         }
     }
 
-    public struct TopicData: Sendable, Equatable {
+    public struct TopicData: Sendable, ArrayElement, Equatable {
         public var topicName: String = ""
         public var partitions: [PartitionData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 14) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 14, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct PartitionData: Sendable, Equatable {
+    public struct PartitionData: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var leaderId: NodeID = 0
@@ -119,8 +81,7 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.leaderId = NodeID(rawValue: try reader.readInt32())
@@ -130,8 +91,7 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeInt32(self.leaderId.rawValue)
@@ -142,21 +102,21 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Equatable {
         }
     }
 
-    public struct NodeEndpoint: Sendable, Equatable {
+    public struct NodeEndpoint: Sendable, ArrayElement, Equatable {
         public var nodeId: NodeID = 0
         public var host: String = ""
         public var port: UInt16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.nodeId = NodeID(rawValue: try reader.readInt32())
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.nodeId.rawValue)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)

@@ -34,27 +34,9 @@ public struct BrokerHeartbeatRequest: KafkaRequest, Equatable {
         while let tag = try reader.nextTaggedField(&tagged) {
             switch tag {
             case 0 where version >= 1:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 16) {
-                    var elements: [KafkaUUID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try reader.readUUID())
-                    }
-                    self.offlineLogDirs = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.offlineLogDirs = try reader.readArray(elementSizeMin: 16, version: version, flexible: true)
             case 1 where version >= 2:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 16) {
-                    var elements: [KafkaUUID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try reader.readUUID())
-                    }
-                    self.cordonedLogDirs = elements
-                } else {
-                    self.cordonedLogDirs = nil
-                }
+                self.cordonedLogDirs = try reader.readNullableArray(elementSizeMin: 16, version: version, flexible: true)
             default:
                 try reader.skipTaggedField(tagged)
             }
@@ -74,22 +56,12 @@ public struct BrokerHeartbeatRequest: KafkaRequest, Equatable {
         writer.writeUnsignedVarint(taggedFieldCount)
         if version >= 1 && !self.offlineLogDirs.isEmpty {
             let start = writer.beginTaggedField(0)
-            writer.writeCount(self.offlineLogDirs.count, compact: true)
-            for element in self.offlineLogDirs {
-                writer.writeUUID(element)
-            }
+            writer.writeArray(self.offlineLogDirs, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if version >= 2 && self.cordonedLogDirs != nil {
             let start = writer.beginTaggedField(1)
-            if let elements = self.cordonedLogDirs {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeUUID(element)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.cordonedLogDirs, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
     }

@@ -31,41 +31,14 @@ public struct BrokerRegistrationRequest: KafkaRequest, Equatable {
         self.brokerId = NodeID(rawValue: try reader.readInt32())
         self.clusterId = try reader.readString(compact: true)
         self.incarnationId = try reader.readUUID()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 7) {
-            var elements: [Listener] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try Listener(from: &reader, version: version))
-            }
-            self.listeners = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-            var elements: [Feature] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try Feature(from: &reader, version: version))
-            }
-            self.features = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.listeners = try reader.readArray(elementSizeMin: 7, version: version, flexible: true)
+        self.features = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
         self.rack = try reader.readNullableString(compact: true)
         if version >= 1 {
             self.isMigratingZkBroker = try reader.readBoolean()
         }
         if version >= 2 {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 16) {
-                var elements: [KafkaUUID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readUUID())
-                }
-                self.logDirs = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.logDirs = try reader.readArray(elementSizeMin: 16, version: version, flexible: true)
         }
         if version >= 3 {
             self.previousBrokerEpoch = BrokerEpoch(rawValue: try reader.readInt64())
@@ -78,23 +51,14 @@ public struct BrokerRegistrationRequest: KafkaRequest, Equatable {
         writer.writeInt32(self.brokerId.rawValue)
         writer.writeString(self.clusterId, compact: true)
         writer.writeUUID(self.incarnationId)
-        writer.writeCount(self.listeners.count, compact: true)
-        for element in self.listeners {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.features.count, compact: true)
-        for element in self.features {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.listeners, version: version, flexible: true)
+        writer.writeArray(self.features, version: version, flexible: true)
         writer.writeNullableString(self.rack, compact: true)
         if version >= 1 {
             writer.writeBoolean(self.isMigratingZkBroker)
         }
         if version >= 2 {
-            writer.writeCount(self.logDirs.count, compact: true)
-            for element in self.logDirs {
-                writer.writeUUID(element)
-            }
+            writer.writeArray(self.logDirs, version: version, flexible: true)
         }
         if version >= 3 {
             writer.writeInt64(self.previousBrokerEpoch.rawValue)
@@ -102,7 +66,7 @@ public struct BrokerRegistrationRequest: KafkaRequest, Equatable {
         writer.writeUnsignedVarint(0)
     }
 
-    public struct Listener: Sendable, Equatable {
+    public struct Listener: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var host: String = ""
         public var port: UInt16 = 0
@@ -110,7 +74,7 @@ public struct BrokerRegistrationRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
@@ -118,7 +82,7 @@ public struct BrokerRegistrationRequest: KafkaRequest, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
@@ -127,21 +91,21 @@ public struct BrokerRegistrationRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct Feature: Sendable, Equatable {
+    public struct Feature: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var minSupportedVersion: Int16 = 0
         public var maxSupportedVersion: Int16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.minSupportedVersion = try reader.readInt16()
             self.maxSupportedVersion = try reader.readInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt16(self.minSupportedVersion)
             writer.writeInt16(self.maxSupportedVersion)

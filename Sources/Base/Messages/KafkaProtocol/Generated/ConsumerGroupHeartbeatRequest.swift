@@ -35,30 +35,12 @@ public struct ConsumerGroupHeartbeatRequest: KafkaRequest, Equatable {
         self.instanceId = try reader.readNullableString(compact: true)
         self.rackId = try reader.readNullableString(compact: true)
         self.rebalanceTimeoutMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.subscribedTopicNames = elements
-        } else {
-            self.subscribedTopicNames = nil
-        }
+        self.subscribedTopicNames = try reader.readNullableArray(elementSizeMin: 1, version: version, flexible: true)
         if version >= 1 {
             self.subscribedTopicRegex = try reader.readNullableString(compact: true)
         }
         self.serverAssignor = try reader.readNullableString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [TopicPartitions] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicPartitions(from: &reader, version: version))
-            }
-            self.topicPartitions = elements
-        } else {
-            self.topicPartitions = nil
-        }
+        self.topicPartitions = try reader.readNullableArray(elementSizeMin: 18, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -70,56 +52,30 @@ public struct ConsumerGroupHeartbeatRequest: KafkaRequest, Equatable {
         writer.writeNullableString(self.instanceId, compact: true)
         writer.writeNullableString(self.rackId, compact: true)
         writer.writeInt32(self.rebalanceTimeoutMs)
-        if let elements = self.subscribedTopicNames {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                writer.writeString(element, compact: true)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
+        writer.writeNullableArray(self.subscribedTopicNames, version: version, flexible: true)
         if version >= 1 {
             writer.writeNullableString(self.subscribedTopicRegex, compact: true)
         }
         writer.writeNullableString(self.serverAssignor, compact: true)
-        if let elements = self.topicPartitions {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
+        writer.writeNullableArray(self.topicPartitions, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicPartitions: Sendable, Equatable {
+    public struct TopicPartitions: Sendable, ArrayElement, Equatable {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

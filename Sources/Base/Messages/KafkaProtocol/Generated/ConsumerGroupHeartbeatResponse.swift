@@ -26,7 +26,7 @@ public struct ConsumerGroupHeartbeatResponse: KafkaResponse, Equatable {
         self.memberId = try reader.readNullableString(compact: true)
         self.memberEpoch = try reader.readInt32()
         self.heartbeatIntervalMs = try reader.readInt32()
-        self.assignment = try reader.readInt8() < 0 ? nil : Assignment(from: &reader, version: version)
+        self.assignment = try reader.readInt8() < 0 ? nil : Assignment(from: &reader, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -40,7 +40,7 @@ public struct ConsumerGroupHeartbeatResponse: KafkaResponse, Equatable {
         writer.writeInt32(self.heartbeatIntervalMs)
         if let value = self.assignment {
             writer.writeInt8(1)
-            value.encode(into: &writer, version: version)
+            value.encode(into: &writer, version: version, flexible: true)
         } else {
             writer.writeInt8(-1)
         }
@@ -52,56 +52,32 @@ public struct ConsumerGroupHeartbeatResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-                var elements: [TopicPartitions] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicPartitions(from: &reader, version: version))
-                }
-                self.topicPartitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.topicPartitions = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            writer.writeCount(self.topicPartitions.count, compact: true)
-            for element in self.topicPartitions {
-                element.encode(into: &writer, version: version)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            writer.writeArray(self.topicPartitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicPartitions: Sendable, Equatable {
+    public struct TopicPartitions: Sendable, ArrayElement, Equatable {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

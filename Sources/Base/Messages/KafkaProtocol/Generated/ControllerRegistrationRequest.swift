@@ -24,26 +24,8 @@ public struct ControllerRegistrationRequest: KafkaRequest, Equatable {
         self.controllerId = NodeID(rawValue: try reader.readInt32())
         self.incarnationId = try reader.readUUID()
         self.zkMigrationReady = try reader.readBoolean()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 7) {
-            var elements: [Listener] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try Listener(from: &reader, version: version))
-            }
-            self.listeners = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-            var elements: [Feature] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try Feature(from: &reader, version: version))
-            }
-            self.features = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.listeners = try reader.readArray(elementSizeMin: 7, version: version, flexible: true)
+        self.features = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -52,18 +34,12 @@ public struct ControllerRegistrationRequest: KafkaRequest, Equatable {
         writer.writeInt32(self.controllerId.rawValue)
         writer.writeUUID(self.incarnationId)
         writer.writeBoolean(self.zkMigrationReady)
-        writer.writeCount(self.listeners.count, compact: true)
-        for element in self.listeners {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.features.count, compact: true)
-        for element in self.features {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.listeners, version: version, flexible: true)
+        writer.writeArray(self.features, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct Listener: Sendable, Equatable {
+    public struct Listener: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var host: String = ""
         public var port: UInt16 = 0
@@ -71,7 +47,7 @@ public struct ControllerRegistrationRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
@@ -79,7 +55,7 @@ public struct ControllerRegistrationRequest: KafkaRequest, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
@@ -88,21 +64,21 @@ public struct ControllerRegistrationRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct Feature: Sendable, Equatable {
+    public struct Feature: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var minSupportedVersion: Int16 = 0
         public var maxSupportedVersion: Int16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.minSupportedVersion = try reader.readInt16()
             self.maxSupportedVersion = try reader.readInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt16(self.minSupportedVersion)
             writer.writeInt16(self.maxSupportedVersion)

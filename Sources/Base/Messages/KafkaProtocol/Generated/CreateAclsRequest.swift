@@ -17,16 +17,7 @@ public struct CreateAclsRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 8) {
-            var elements: [AclCreation] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try AclCreation(from: &reader, version: version))
-            }
-            self.creations = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.creations = try reader.readArray(elementSizeMin: 8, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -35,16 +26,13 @@ public struct CreateAclsRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
-        writer.writeCount(self.creations.count, compact: flexible)
-        for element in self.creations {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.creations, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AclCreation: Sendable {
+    public struct AclCreation: Sendable, ArrayElement {
         public var resourceType: Int8 = 0
         public var resourceName: String = ""
         /// Versions 1+.
@@ -56,8 +44,7 @@ public struct CreateAclsRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.resourceType = try reader.readInt8()
             self.resourceName = try reader.readString(compact: flexible)
             if version >= 1 {
@@ -72,8 +59,7 @@ public struct CreateAclsRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt8(self.resourceType)
             writer.writeString(self.resourceName, compact: flexible)
             if version >= 1 {

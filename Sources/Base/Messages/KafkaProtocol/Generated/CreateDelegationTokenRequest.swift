@@ -26,16 +26,7 @@ public struct CreateDelegationTokenRequest: KafkaRequest {
             self.ownerPrincipalType = try reader.readNullableString(compact: flexible)
             self.ownerPrincipalName = try reader.readNullableString(compact: flexible)
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [CreatableRenewers] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try CreatableRenewers(from: &reader, version: version))
-            }
-            self.renewers = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.renewers = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         self.maxLifetimeMs = try reader.readInt64()
         if flexible {
             try reader.skipTaggedFields()
@@ -49,24 +40,20 @@ public struct CreateDelegationTokenRequest: KafkaRequest {
             writer.writeNullableString(self.ownerPrincipalType, compact: flexible)
             writer.writeNullableString(self.ownerPrincipalName, compact: flexible)
         }
-        writer.writeCount(self.renewers.count, compact: flexible)
-        for element in self.renewers {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.renewers, version: version, flexible: flexible)
         writer.writeInt64(self.maxLifetimeMs)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct CreatableRenewers: Sendable {
+    public struct CreatableRenewers: Sendable, ArrayElement {
         public var principalType: String = ""
         public var principalName: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.principalType = try reader.readString(compact: flexible)
             self.principalName = try reader.readString(compact: flexible)
             if flexible {
@@ -74,8 +61,7 @@ public struct CreateDelegationTokenRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.principalType, compact: flexible)
             writer.writeString(self.principalName, compact: flexible)
             if flexible {

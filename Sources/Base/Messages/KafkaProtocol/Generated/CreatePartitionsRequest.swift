@@ -20,16 +20,7 @@ public struct CreatePartitionsRequest: KafkaRequest, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 7) {
-            var elements: [CreatePartitionsTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try CreatePartitionsTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 7, version: version, flexible: flexible)
         self.timeoutMs = try reader.readInt32()
         self.validateOnly = try reader.readBoolean()
         if flexible {
@@ -40,10 +31,7 @@ public struct CreatePartitionsRequest: KafkaRequest, Equatable {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         writer.writeInt32(self.timeoutMs)
         writer.writeBoolean(self.validateOnly)
         if flexible {
@@ -51,79 +39,47 @@ public struct CreatePartitionsRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct CreatePartitionsTopic: Sendable, Equatable {
+    public struct CreatePartitionsTopic: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var count: Int32 = 0
         public var assignments: [CreatePartitionsAssignment]? = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             reader.weighElements(by: self.name)
             self.count = try reader.readInt32()
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 2) {
-                var elements: [CreatePartitionsAssignment] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try CreatePartitionsAssignment(from: &reader, version: version))
-                }
-                self.assignments = elements
-            } else {
-                self.assignments = nil
-            }
+            self.assignments = try reader.readNullableArray(elementSizeMin: 2, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
             writer.writeInt32(self.count)
-            if let elements = self.assignments {
-                writer.writeCount(elements.count, compact: flexible)
-                for element in elements {
-                    element.encode(into: &writer, version: version)
-                }
-            } else {
-                writer.writeCount(-1, compact: flexible)
-            }
+            writer.writeNullableArray(self.assignments, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct CreatePartitionsAssignment: Sendable, Equatable {
+    public struct CreatePartitionsAssignment: Sendable, ArrayElement, Equatable {
         public var brokerIds: [NodeID] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.brokerIds = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.brokerIds = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
-            writer.writeCount(self.brokerIds.count, compact: flexible)
-            for element in self.brokerIds {
-                writer.writeInt32(element.rawValue)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            writer.writeArray(self.brokerIds, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }

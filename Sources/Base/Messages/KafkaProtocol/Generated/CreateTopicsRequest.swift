@@ -21,16 +21,7 @@ public struct CreateTopicsRequest: KafkaRequest, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 5
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 10) {
-            var elements: [CreatableTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try CreatableTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 10, version: version, flexible: flexible)
         self.timeoutMs = try reader.readInt32()
         if version >= 1 {
             self.validateOnly = try reader.readBoolean()
@@ -43,10 +34,7 @@ public struct CreateTopicsRequest: KafkaRequest, Equatable {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 5
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         writer.writeInt32(self.timeoutMs)
         if version >= 1 {
             writer.writeBoolean(self.validateOnly)
@@ -56,7 +44,7 @@ public struct CreateTopicsRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct CreatableTopic: Sendable, Equatable {
+    public struct CreatableTopic: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var numPartitions: Int32 = 0
         public var replicationFactor: Int16 = 0
@@ -65,101 +53,60 @@ public struct CreateTopicsRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 5
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             reader.weighElements(by: self.name)
             self.numPartitions = try reader.readInt32()
             self.replicationFactor = try reader.readInt16()
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-                var elements: [CreatableReplicaAssignment] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try CreatableReplicaAssignment(from: &reader, version: version))
-                }
-                self.assignments = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [CreatableTopicConfig] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try CreatableTopicConfig(from: &reader, version: version))
-                }
-                self.configs = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.assignments = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
+            self.configs = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 5
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
             writer.writeInt32(self.numPartitions)
             writer.writeInt16(self.replicationFactor)
-            writer.writeCount(self.assignments.count, compact: flexible)
-            for element in self.assignments {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.configs.count, compact: flexible)
-            for element in self.configs {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.assignments, version: version, flexible: flexible)
+            writer.writeArray(self.configs, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct CreatableReplicaAssignment: Sendable, Equatable {
+    public struct CreatableReplicaAssignment: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var brokerIds: [NodeID] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 5
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.brokerIds = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.brokerIds = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 5
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
-            writer.writeCount(self.brokerIds.count, compact: flexible)
-            for element in self.brokerIds {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.brokerIds, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct CreatableTopicConfig: Sendable, Equatable {
+    public struct CreatableTopicConfig: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var value: String? = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 5
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             self.value = try reader.readNullableString(compact: flexible)
             if flexible {
@@ -167,8 +114,7 @@ public struct CreateTopicsRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 5
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
             writer.writeNullableString(self.value, compact: flexible)
             if flexible {

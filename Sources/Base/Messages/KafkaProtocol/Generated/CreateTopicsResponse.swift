@@ -20,16 +20,7 @@ public struct CreateTopicsResponse: KafkaResponse, Equatable {
         if version >= 2 {
             self.throttleTimeMs = try reader.readInt32()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-            var elements: [CreatableTopicResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try CreatableTopicResult(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -41,16 +32,13 @@ public struct CreateTopicsResponse: KafkaResponse, Equatable {
         if version >= 2 {
             writer.writeInt32(self.throttleTimeMs)
         }
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct CreatableTopicResult: Sendable, Equatable {
+    public struct CreatableTopicResult: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         /// Versions 7+.
         public var topicId: TopicID = .zero
@@ -68,8 +56,7 @@ public struct CreateTopicsResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 5
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             if version >= 7 {
                 self.topicId = TopicID(try reader.readUUID())
@@ -81,16 +68,7 @@ public struct CreateTopicsResponse: KafkaResponse, Equatable {
             if version >= 5 {
                 self.numPartitions = try reader.readInt32()
                 self.replicationFactor = try reader.readInt16()
-                if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-                    var elements: [CreatableTopicConfigs] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try CreatableTopicConfigs(from: &reader, version: version))
-                    }
-                    self.configs = elements
-                } else {
-                    self.configs = nil
-                }
+                self.configs = try reader.readNullableArray(elementSizeMin: 6, version: version, flexible: flexible)
             }
             if flexible {
                 var tagged = try reader.readTaggedFields()
@@ -105,8 +83,7 @@ public struct CreateTopicsResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 5
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
             if version >= 7 {
                 writer.writeUUID(self.topicId.uuid)
@@ -118,14 +95,7 @@ public struct CreateTopicsResponse: KafkaResponse, Equatable {
             if version >= 5 {
                 writer.writeInt32(self.numPartitions)
                 writer.writeInt16(self.replicationFactor)
-                if let elements = self.configs {
-                    writer.writeCount(elements.count, compact: flexible)
-                    for element in elements {
-                        element.encode(into: &writer, version: version)
-                    }
-                } else {
-                    writer.writeCount(-1, compact: flexible)
-                }
+                writer.writeNullableArray(self.configs, version: version, flexible: flexible)
             }
             if flexible {
                 var taggedFieldCount: UInt32 = 0
@@ -140,7 +110,7 @@ public struct CreateTopicsResponse: KafkaResponse, Equatable {
         }
     }
 
-    public struct CreatableTopicConfigs: Sendable, Equatable {
+    public struct CreatableTopicConfigs: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var value: String? = ""
         public var readOnly: Bool = false
@@ -149,7 +119,7 @@ public struct CreateTopicsResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.value = try reader.readNullableString(compact: true)
             self.readOnly = try reader.readBoolean()
@@ -158,7 +128,7 @@ public struct CreateTopicsResponse: KafkaResponse, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeNullableString(self.value, compact: true)
             writer.writeBoolean(self.readOnly)

@@ -17,16 +17,7 @@ public struct DeleteAclsRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 8) {
-            var elements: [DeleteAclsFilter] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DeleteAclsFilter(from: &reader, version: version))
-            }
-            self.filters = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.filters = try reader.readArray(elementSizeMin: 8, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -35,16 +26,13 @@ public struct DeleteAclsRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
-        writer.writeCount(self.filters.count, compact: flexible)
-        for element in self.filters {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.filters, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DeleteAclsFilter: Sendable {
+    public struct DeleteAclsFilter: Sendable, ArrayElement {
         public var resourceTypeFilter: Int8 = 0
         public var resourceNameFilter: String? = ""
         /// Versions 1+.
@@ -56,8 +44,7 @@ public struct DeleteAclsRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.resourceTypeFilter = try reader.readInt8()
             self.resourceNameFilter = try reader.readNullableString(compact: flexible)
             if version >= 1 {
@@ -72,8 +59,7 @@ public struct DeleteAclsRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt8(self.resourceTypeFilter)
             writer.writeNullableString(self.resourceNameFilter, compact: flexible)
             if version >= 1 {

@@ -17,16 +17,7 @@ public struct DeleteAclsResponse: KafkaResponse {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 5) {
-            var elements: [DeleteAclsFilterResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DeleteAclsFilterResult(from: &reader, version: version))
-            }
-            self.filterResults = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.filterResults = try reader.readArray(elementSizeMin: 5, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -36,56 +27,39 @@ public struct DeleteAclsResponse: KafkaResponse {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.filterResults.count, compact: flexible)
-        for element in self.filterResults {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.filterResults, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DeleteAclsFilterResult: Sendable {
+    public struct DeleteAclsFilterResult: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = ""
         public var matchingAcls: [DeleteAclsMatchingAcl] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 11) {
-                var elements: [DeleteAclsMatchingAcl] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DeleteAclsMatchingAcl(from: &reader, version: version))
-                }
-                self.matchingAcls = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.matchingAcls = try reader.readArray(elementSizeMin: 11, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: flexible)
-            writer.writeCount(self.matchingAcls.count, compact: flexible)
-            for element in self.matchingAcls {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.matchingAcls, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct DeleteAclsMatchingAcl: Sendable {
+    public struct DeleteAclsMatchingAcl: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = ""
         public var resourceType: Int8 = 0
@@ -99,8 +73,7 @@ public struct DeleteAclsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: flexible)
             self.resourceType = try reader.readInt8()
@@ -117,8 +90,7 @@ public struct DeleteAclsResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: flexible)
             writer.writeInt8(self.resourceType)

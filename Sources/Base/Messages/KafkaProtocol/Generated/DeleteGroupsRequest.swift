@@ -17,16 +17,7 @@ public struct DeleteGroupsRequest: KafkaRequest, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: flexible))
-            }
-            self.groupsNames = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.groupsNames = try reader.readArray(elementSizeMin: 1, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -35,10 +26,7 @@ public struct DeleteGroupsRequest: KafkaRequest, Equatable {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
-        writer.writeCount(self.groupsNames.count, compact: flexible)
-        for element in self.groupsNames {
-            writer.writeString(element, compact: flexible)
-        }
+        writer.writeArray(self.groupsNames, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }

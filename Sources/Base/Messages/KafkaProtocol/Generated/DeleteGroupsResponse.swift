@@ -17,16 +17,7 @@ public struct DeleteGroupsResponse: KafkaResponse, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-            var elements: [DeletableGroupResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DeletableGroupResult(from: &reader, version: version))
-            }
-            self.results = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.results = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -36,16 +27,13 @@ public struct DeleteGroupsResponse: KafkaResponse, Equatable {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.results.count, compact: flexible)
-        for element in self.results {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.results, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DeletableGroupResult: Sendable, Equatable {
+    public struct DeletableGroupResult: Sendable, ArrayElement, Equatable {
         public var groupId: String = ""
         public var errorCode: ErrorCode = .noError
         /// Versions 3+.
@@ -53,8 +41,7 @@ public struct DeleteGroupsResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.groupId = try reader.readString(compact: flexible)
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             if version >= 3 {
@@ -65,8 +52,7 @@ public struct DeleteGroupsResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.groupId, compact: flexible)
             writer.writeInt16(self.errorCode.rawValue)
             if version >= 3 {

@@ -17,16 +17,7 @@ public struct DeleteRecordsResponse: KafkaResponse {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [DeleteRecordsTopicResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DeleteRecordsTopicResult(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -36,61 +27,43 @@ public struct DeleteRecordsResponse: KafkaResponse {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DeleteRecordsTopicResult: Sendable {
+    public struct DeleteRecordsTopicResult: Sendable, ArrayElement {
         public var name: String = ""
         public var partitions: [DeleteRecordsPartitionResult] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 14) {
-                var elements: [DeleteRecordsPartitionResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DeleteRecordsPartitionResult(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 14, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct DeleteRecordsPartitionResult: Sendable {
+    public struct DeleteRecordsPartitionResult: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var lowWatermark: Offset = 0
         public var errorCode: ErrorCode = .noError
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.lowWatermark = Offset(rawValue: try reader.readInt64())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
@@ -99,8 +72,7 @@ public struct DeleteRecordsResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt64(self.lowWatermark.rawValue)
             writer.writeInt16(self.errorCode.rawValue)

@@ -19,40 +19,28 @@ public struct DeleteShareGroupOffsetsRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readString(compact: true)
         reader.weighElements(by: self.groupId)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
-            var elements: [DeleteShareGroupOffsetsRequestTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DeleteShareGroupOffsetsRequestTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 2, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeString(self.groupId, compact: true)
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DeleteShareGroupOffsetsRequestTopic: Sendable, Equatable {
+    public struct DeleteShareGroupOffsetsRequestTopic: Sendable, ArrayElement, Equatable {
         public var topicName: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: true)
             writer.writeUnsignedVarint(0)
         }

@@ -20,16 +20,7 @@ public struct DeleteShareGroupOffsetsResponse: KafkaResponse, Equatable {
         self.throttleTimeMs = try reader.readInt32()
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         self.errorMessage = try reader.readNullableString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 21) {
-            var elements: [DeleteShareGroupOffsetsResponseTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DeleteShareGroupOffsetsResponseTopic(from: &reader, version: version))
-            }
-            self.responses = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.responses = try reader.readArray(elementSizeMin: 21, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -38,14 +29,11 @@ public struct DeleteShareGroupOffsetsResponse: KafkaResponse, Equatable {
         writer.writeInt32(self.throttleTimeMs)
         writer.writeInt16(self.errorCode.rawValue)
         writer.writeNullableText(self.errorMessage, compact: true)
-        writer.writeCount(self.responses.count, compact: true)
-        for element in self.responses {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.responses, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DeleteShareGroupOffsetsResponseTopic: Sendable, Equatable {
+    public struct DeleteShareGroupOffsetsResponseTopic: Sendable, ArrayElement, Equatable {
         public var topicName: String = ""
         public var topicId: TopicID = .zero
         public var errorCode: ErrorCode = .noError
@@ -53,7 +41,7 @@ public struct DeleteShareGroupOffsetsResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
             self.topicId = TopicID(try reader.readUUID())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
@@ -61,7 +49,7 @@ public struct DeleteShareGroupOffsetsResponse: KafkaResponse, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: true)
             writer.writeUUID(self.topicId.uuid)
             writer.writeInt16(self.errorCode.rawValue)

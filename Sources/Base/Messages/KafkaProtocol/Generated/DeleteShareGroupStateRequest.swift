@@ -19,71 +19,47 @@ public struct DeleteShareGroupStateRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [DeleteStateData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DeleteStateData(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeString(self.groupId, compact: true)
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DeleteStateData: Sendable {
+    public struct DeleteStateData: Sendable, ArrayElement {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 5, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionData: Sendable {
+    public struct PartitionData: Sendable, ArrayElement {
         public var partition: PartitionIndex = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partition.rawValue)
             writer.writeUnsignedVarint(0)
         }

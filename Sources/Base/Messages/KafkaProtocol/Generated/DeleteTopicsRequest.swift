@@ -23,28 +23,10 @@ public struct DeleteTopicsRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 4
         if version >= 6 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 18) {
-                var elements: [DeleteTopicState] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DeleteTopicState(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 18, version: version, flexible: flexible)
         }
         if version <= 5 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: flexible))
-                }
-                self.topicNames = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topicNames = try reader.readArray(elementSizeMin: 1, version: version, flexible: flexible)
         }
         self.timeoutMs = try reader.readInt32()
         if flexible {
@@ -56,16 +38,10 @@ public struct DeleteTopicsRequest: KafkaRequest, Equatable {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 4
         if version >= 6 {
-            writer.writeCount(self.topics.count, compact: flexible)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: flexible)
         }
         if version <= 5 {
-            writer.writeCount(self.topicNames.count, compact: flexible)
-            for element in self.topicNames {
-                writer.writeString(element, compact: flexible)
-            }
+            writer.writeArray(self.topicNames, version: version, flexible: flexible)
         }
         writer.writeInt32(self.timeoutMs)
         if flexible {
@@ -73,19 +49,19 @@ public struct DeleteTopicsRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct DeleteTopicState: Sendable, Equatable {
+    public struct DeleteTopicState: Sendable, ArrayElement, Equatable {
         public var name: String? = nil
         public var topicId: TopicID = .zero
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readNullableString(compact: true)
             self.topicId = TopicID(try reader.readUUID())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeNullableString(self.name, compact: true)
             writer.writeUUID(self.topicId.uuid)
             writer.writeUnsignedVarint(0)

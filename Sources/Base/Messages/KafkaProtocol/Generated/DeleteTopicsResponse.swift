@@ -20,16 +20,7 @@ public struct DeleteTopicsResponse: KafkaResponse, Equatable {
         if version >= 1 {
             self.throttleTimeMs = try reader.readInt32()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-            var elements: [DeletableTopicResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DeletableTopicResult(from: &reader, version: version))
-            }
-            self.responses = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.responses = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -41,16 +32,13 @@ public struct DeleteTopicsResponse: KafkaResponse, Equatable {
         if version >= 1 {
             writer.writeInt32(self.throttleTimeMs)
         }
-        writer.writeCount(self.responses.count, compact: flexible)
-        for element in self.responses {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.responses, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DeletableTopicResult: Sendable, Equatable {
+    public struct DeletableTopicResult: Sendable, ArrayElement, Equatable {
         /// Nullable in 6+.
         public var name: String? = ""
         /// Versions 6+.
@@ -61,8 +49,7 @@ public struct DeleteTopicsResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version >= 6 {
                 self.name = try reader.readNullableString(compact: flexible)
             } else {
@@ -80,8 +67,7 @@ public struct DeleteTopicsResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version >= 6 {
                 writer.writeNullableString(self.name, compact: flexible)
             } else {

@@ -21,16 +21,7 @@ public struct DescribeAclsResponse: KafkaResponse {
         self.throttleTimeMs = try reader.readInt32()
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         self.errorMessage = try reader.readNullableString(compact: flexible)
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 5) {
-            var elements: [DescribeAclsResource] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribeAclsResource(from: &reader, version: version))
-            }
-            self.resources = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.resources = try reader.readArray(elementSizeMin: 5, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -42,16 +33,13 @@ public struct DescribeAclsResponse: KafkaResponse {
         writer.writeInt32(self.throttleTimeMs)
         writer.writeInt16(self.errorCode.rawValue)
         writer.writeNullableText(self.errorMessage, compact: flexible)
-        writer.writeCount(self.resources.count, compact: flexible)
-        for element in self.resources {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.resources, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribeAclsResource: Sendable {
+    public struct DescribeAclsResource: Sendable, ArrayElement {
         public var resourceType: Int8 = 0
         public var resourceName: String = ""
         /// Versions 1+.
@@ -60,46 +48,32 @@ public struct DescribeAclsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.resourceType = try reader.readInt8()
             self.resourceName = try reader.readString(compact: flexible)
             if version >= 1 {
                 self.patternType = try reader.readInt8()
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 5) {
-                var elements: [AclDescription] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AclDescription(from: &reader, version: version))
-                }
-                self.acls = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.acls = try reader.readArray(elementSizeMin: 5, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt8(self.resourceType)
             writer.writeString(self.resourceName, compact: flexible)
             if version >= 1 {
                 writer.writeInt8(self.patternType)
             }
-            writer.writeCount(self.acls.count, compact: flexible)
-            for element in self.acls {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.acls, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct AclDescription: Sendable {
+    public struct AclDescription: Sendable, ArrayElement {
         public var principal: String = ""
         public var host: String = ""
         public var operation: Int8 = 0
@@ -107,8 +81,7 @@ public struct DescribeAclsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.principal = try reader.readString(compact: flexible)
             self.host = try reader.readString(compact: flexible)
             self.operation = try reader.readInt8()
@@ -118,8 +91,7 @@ public struct DescribeAclsResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.principal, compact: flexible)
             writer.writeString(self.host, compact: flexible)
             writer.writeInt8(self.operation)

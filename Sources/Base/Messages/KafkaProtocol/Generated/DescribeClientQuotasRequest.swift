@@ -18,16 +18,7 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 1
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-            var elements: [ComponentData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ComponentData(from: &reader, version: version))
-            }
-            self.components = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.components = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
         self.strict = try reader.readBoolean()
         if flexible {
             try reader.skipTaggedFields()
@@ -37,25 +28,21 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 1
-        writer.writeCount(self.components.count, compact: flexible)
-        for element in self.components {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.components, version: version, flexible: flexible)
         writer.writeBoolean(self.strict)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct ComponentData: Sendable {
+    public struct ComponentData: Sendable, ArrayElement {
         public var entityType: String = ""
         public var matchType: Int8 = 0
         public var match: String? = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.entityType = try reader.readString(compact: flexible)
             self.matchType = try reader.readInt8()
             self.match = try reader.readNullableString(compact: flexible)
@@ -64,8 +51,7 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.entityType, compact: flexible)
             writer.writeInt8(self.matchType)
             writer.writeNullableString(self.match, compact: flexible)

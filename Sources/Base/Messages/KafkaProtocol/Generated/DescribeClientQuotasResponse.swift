@@ -21,16 +21,7 @@ public struct DescribeClientQuotasResponse: KafkaResponse {
         self.throttleTimeMs = try reader.readInt32()
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         self.errorMessage = try reader.readNullableString(compact: flexible)
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [EntryData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try EntryData(from: &reader, version: version))
-            }
-            self.entries = elements
-        } else {
-            self.entries = nil
-        }
+        self.entries = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -42,76 +33,42 @@ public struct DescribeClientQuotasResponse: KafkaResponse {
         writer.writeInt32(self.throttleTimeMs)
         writer.writeInt16(self.errorCode.rawValue)
         writer.writeNullableText(self.errorMessage, compact: flexible)
-        if let elements = self.entries {
-            writer.writeCount(elements.count, compact: flexible)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: flexible)
-        }
+        writer.writeNullableArray(self.entries, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct EntryData: Sendable {
+    public struct EntryData: Sendable, ArrayElement {
         public var entity: [EntityData] = []
         public var values: [ValueData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [EntityData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try EntityData(from: &reader, version: version))
-                }
-                self.entity = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 10) {
-                var elements: [ValueData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try ValueData(from: &reader, version: version))
-                }
-                self.values = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.entity = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
+            self.values = try reader.readArray(elementSizeMin: 10, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
-            writer.writeCount(self.entity.count, compact: flexible)
-            for element in self.entity {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.values.count, compact: flexible)
-            for element in self.values {
-                element.encode(into: &writer, version: version)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            writer.writeArray(self.entity, version: version, flexible: flexible)
+            writer.writeArray(self.values, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct EntityData: Sendable {
+    public struct EntityData: Sendable, ArrayElement {
         public var entityType: String = ""
         public var entityName: String? = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.entityType = try reader.readString(compact: flexible)
             self.entityName = try reader.readNullableString(compact: flexible)
             if flexible {
@@ -119,8 +76,7 @@ public struct DescribeClientQuotasResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.entityType, compact: flexible)
             writer.writeNullableString(self.entityName, compact: flexible)
             if flexible {
@@ -129,14 +85,13 @@ public struct DescribeClientQuotasResponse: KafkaResponse {
         }
     }
 
-    public struct ValueData: Sendable {
+    public struct ValueData: Sendable, ArrayElement {
         public var key: String = ""
         public var value: Double = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.key = try reader.readString(compact: flexible)
             self.value = try reader.readFloat64()
             if flexible {
@@ -144,8 +99,7 @@ public struct DescribeClientQuotasResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.key, compact: flexible)
             writer.writeFloat64(self.value)
             if flexible {

@@ -30,16 +30,7 @@ public struct DescribeClusterResponse: KafkaResponse {
         }
         self.clusterId = try reader.readString(compact: true)
         self.controllerId = NodeID(rawValue: try reader.readInt32())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 11) {
-            var elements: [DescribeClusterBroker] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribeClusterBroker(from: &reader, version: version))
-            }
-            self.brokers = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.brokers = try reader.readArray(elementSizeMin: 11, version: version, flexible: true)
         self.clusterAuthorizedOperations = try reader.readInt32()
         try reader.skipTaggedFields()
     }
@@ -54,15 +45,12 @@ public struct DescribeClusterResponse: KafkaResponse {
         }
         writer.writeString(self.clusterId, compact: true)
         writer.writeInt32(self.controllerId.rawValue)
-        writer.writeCount(self.brokers.count, compact: true)
-        for element in self.brokers {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.brokers, version: version, flexible: true)
         writer.writeInt32(self.clusterAuthorizedOperations)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DescribeClusterBroker: Sendable {
+    public struct DescribeClusterBroker: Sendable, ArrayElement {
         public var brokerId: NodeID = 0
         public var host: String = ""
         public var port: Int32 = 0
@@ -72,7 +60,7 @@ public struct DescribeClusterResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.brokerId = NodeID(rawValue: try reader.readInt32())
             self.host = try reader.readString(compact: true)
             self.port = try reader.readInt32()
@@ -83,7 +71,7 @@ public struct DescribeClusterResponse: KafkaResponse {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.brokerId.rawValue)
             writer.writeString(self.host, compact: true)
             writer.writeInt32(self.port)

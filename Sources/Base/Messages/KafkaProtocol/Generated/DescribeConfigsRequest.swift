@@ -21,16 +21,7 @@ public struct DescribeConfigsRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 4
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-            var elements: [DescribeConfigsResource] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribeConfigsResource(from: &reader, version: version))
-            }
-            self.resources = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.resources = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
         if version >= 1 {
             self.includeSynonyms = try reader.readBoolean()
         }
@@ -45,10 +36,7 @@ public struct DescribeConfigsRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 4
-        writer.writeCount(self.resources.count, compact: flexible)
-        for element in self.resources {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.resources, version: version, flexible: flexible)
         if version >= 1 {
             writer.writeBoolean(self.includeSynonyms)
         }
@@ -60,45 +48,27 @@ public struct DescribeConfigsRequest: KafkaRequest {
         }
     }
 
-    public struct DescribeConfigsResource: Sendable {
+    public struct DescribeConfigsResource: Sendable, ArrayElement {
         public var resourceType: Int8 = 0
         public var resourceName: String = ""
         public var configurationKeys: [String]? = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.resourceType = try reader.readInt8()
             self.resourceName = try reader.readString(compact: flexible)
             reader.weighElements(by: self.resourceName)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: flexible))
-                }
-                self.configurationKeys = elements
-            } else {
-                self.configurationKeys = nil
-            }
+            self.configurationKeys = try reader.readNullableArray(elementSizeMin: 1, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt8(self.resourceType)
             writer.writeString(self.resourceName, compact: flexible)
-            if let elements = self.configurationKeys {
-                writer.writeCount(elements.count, compact: flexible)
-                for element in elements {
-                    writer.writeString(element, compact: flexible)
-                }
-            } else {
-                writer.writeCount(-1, compact: flexible)
-            }
+            writer.writeNullableArray(self.configurationKeys, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }

@@ -17,16 +17,7 @@ public struct DescribeConfigsResponse: KafkaResponse {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 4
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 7) {
-            var elements: [DescribeConfigsResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribeConfigsResult(from: &reader, version: version))
-            }
-            self.results = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.results = try reader.readArray(elementSizeMin: 7, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -36,16 +27,13 @@ public struct DescribeConfigsResponse: KafkaResponse {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 4
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.results.count, compact: flexible)
-        for element in self.results {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.results, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribeConfigsResult: Sendable {
+    public struct DescribeConfigsResult: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = ""
         public var resourceType: Int8 = 0
@@ -54,44 +42,30 @@ public struct DescribeConfigsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: flexible)
             self.resourceType = try reader.readInt8()
             self.resourceName = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 7) {
-                var elements: [DescribeConfigsResourceResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DescribeConfigsResourceResult(from: &reader, version: version))
-                }
-                self.configs = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.configs = try reader.readArray(elementSizeMin: 7, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: flexible)
             writer.writeInt8(self.resourceType)
             writer.writeString(self.resourceName, compact: flexible)
-            writer.writeCount(self.configs.count, compact: flexible)
-            for element in self.configs {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.configs, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct DescribeConfigsResourceResult: Sendable {
+    public struct DescribeConfigsResourceResult: Sendable, ArrayElement {
         public var name: String = ""
         public var value: String? = ""
         public var readOnly: Bool = false
@@ -109,8 +83,7 @@ public struct DescribeConfigsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             self.value = try reader.readNullableString(compact: flexible)
             self.readOnly = try reader.readBoolean()
@@ -122,16 +95,7 @@ public struct DescribeConfigsResponse: KafkaResponse {
             }
             self.isSensitive = try reader.readBoolean()
             if version >= 1 {
-                if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                    var elements: [DescribeConfigsSynonym] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try DescribeConfigsSynonym(from: &reader, version: version))
-                    }
-                    self.synonyms = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.synonyms = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             }
             if version >= 3 {
                 self.configType = try reader.readInt8()
@@ -142,8 +106,7 @@ public struct DescribeConfigsResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
             writer.writeNullableString(self.value, compact: flexible)
             writer.writeBoolean(self.readOnly)
@@ -155,10 +118,7 @@ public struct DescribeConfigsResponse: KafkaResponse {
             }
             writer.writeBoolean(self.isSensitive)
             if version >= 1 {
-                writer.writeCount(self.synonyms.count, compact: flexible)
-                for element in self.synonyms {
-                    element.encode(into: &writer, version: version)
-                }
+                writer.writeArray(self.synonyms, version: version, flexible: flexible)
             }
             if version >= 3 {
                 writer.writeInt8(self.configType)
@@ -170,15 +130,14 @@ public struct DescribeConfigsResponse: KafkaResponse {
         }
     }
 
-    public struct DescribeConfigsSynonym: Sendable {
+    public struct DescribeConfigsSynonym: Sendable, ArrayElement {
         public var name: String = ""
         public var value: String? = ""
         public var source: Int8 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             self.value = try reader.readNullableString(compact: flexible)
             self.source = try reader.readInt8()
@@ -187,8 +146,7 @@ public struct DescribeConfigsResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
             writer.writeNullableString(self.value, compact: flexible)
             writer.writeInt8(self.source)

@@ -17,16 +17,7 @@ public struct DescribeDelegationTokenRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [DescribeDelegationTokenOwner] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribeDelegationTokenOwner(from: &reader, version: version))
-            }
-            self.owners = elements
-        } else {
-            self.owners = nil
-        }
+        self.owners = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -35,27 +26,19 @@ public struct DescribeDelegationTokenRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
-        if let elements = self.owners {
-            writer.writeCount(elements.count, compact: flexible)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: flexible)
-        }
+        writer.writeNullableArray(self.owners, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribeDelegationTokenOwner: Sendable {
+    public struct DescribeDelegationTokenOwner: Sendable, ArrayElement {
         public var principalType: String = ""
         public var principalName: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.principalType = try reader.readString(compact: flexible)
             self.principalName = try reader.readString(compact: flexible)
             if flexible {
@@ -63,8 +46,7 @@ public struct DescribeDelegationTokenRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.principalType, compact: flexible)
             writer.writeString(self.principalName, compact: flexible)
             if flexible {

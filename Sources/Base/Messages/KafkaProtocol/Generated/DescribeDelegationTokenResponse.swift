@@ -18,16 +18,7 @@ public struct DescribeDelegationTokenResponse: KafkaResponse {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 30) {
-            var elements: [DescribedDelegationToken] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribedDelegationToken(from: &reader, version: version))
-            }
-            self.tokens = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.tokens = try reader.readArray(elementSizeMin: 30, version: version, flexible: flexible)
         self.throttleTimeMs = try reader.readInt32()
         if flexible {
             try reader.skipTaggedFields()
@@ -38,17 +29,14 @@ public struct DescribeDelegationTokenResponse: KafkaResponse {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
         writer.writeInt16(self.errorCode.rawValue)
-        writer.writeCount(self.tokens.count, compact: flexible)
-        for element in self.tokens {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.tokens, version: version, flexible: flexible)
         writer.writeInt32(self.throttleTimeMs)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribedDelegationToken: Sendable {
+    public struct DescribedDelegationToken: Sendable, ArrayElement {
         public var principalType: String = ""
         public var principalName: String = ""
         /// Versions 3+.
@@ -64,8 +52,7 @@ public struct DescribeDelegationTokenResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.principalType = try reader.readString(compact: flexible)
             self.principalName = try reader.readString(compact: flexible)
             if version >= 3 {
@@ -77,23 +64,13 @@ public struct DescribeDelegationTokenResponse: KafkaResponse {
             self.maxTimestamp = Timestamp(rawValue: try reader.readInt64())
             self.tokenId = try reader.readString(compact: flexible)
             self.hmac = try reader.readBytes(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [DescribedDelegationTokenRenewer] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DescribedDelegationTokenRenewer(from: &reader, version: version))
-                }
-                self.renewers = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.renewers = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.principalType, compact: flexible)
             writer.writeString(self.principalName, compact: flexible)
             if version >= 3 {
@@ -105,24 +82,20 @@ public struct DescribeDelegationTokenResponse: KafkaResponse {
             writer.writeInt64(self.maxTimestamp.rawValue)
             writer.writeString(self.tokenId, compact: flexible)
             writer.writeBytes(self.hmac, compact: flexible)
-            writer.writeCount(self.renewers.count, compact: flexible)
-            for element in self.renewers {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.renewers, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct DescribedDelegationTokenRenewer: Sendable {
+    public struct DescribedDelegationTokenRenewer: Sendable, ArrayElement {
         public var principalType: String = ""
         public var principalName: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.principalType = try reader.readString(compact: flexible)
             self.principalName = try reader.readString(compact: flexible)
             if flexible {
@@ -130,8 +103,7 @@ public struct DescribeDelegationTokenResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.principalType, compact: flexible)
             writer.writeString(self.principalName, compact: flexible)
             if flexible {

@@ -19,16 +19,7 @@ public struct DescribeGroupsRequest: KafkaRequest, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 5
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: flexible))
-            }
-            self.groups = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.groups = try reader.readArray(elementSizeMin: 1, version: version, flexible: flexible)
         if version >= 3 {
             self.includeAuthorizedOperations = try reader.readBoolean()
         }
@@ -40,10 +31,7 @@ public struct DescribeGroupsRequest: KafkaRequest, Equatable {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 5
-        writer.writeCount(self.groups.count, compact: flexible)
-        for element in self.groups {
-            writer.writeString(element, compact: flexible)
-        }
+        writer.writeArray(self.groups, version: version, flexible: flexible)
         if version >= 3 {
             writer.writeBoolean(self.includeAuthorizedOperations)
         }

@@ -20,16 +20,7 @@ public struct DescribeGroupsResponse: KafkaResponse, Equatable {
         if version >= 1 {
             self.throttleTimeMs = try reader.readInt32()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 12) {
-            var elements: [DescribedGroup] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribedGroup(from: &reader, version: version))
-            }
-            self.groups = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.groups = try reader.readArray(elementSizeMin: 12, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -41,16 +32,13 @@ public struct DescribeGroupsResponse: KafkaResponse, Equatable {
         if version >= 1 {
             writer.writeInt32(self.throttleTimeMs)
         }
-        writer.writeCount(self.groups.count, compact: flexible)
-        for element in self.groups {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.groups, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribedGroup: Sendable, Equatable {
+    public struct DescribedGroup: Sendable, ArrayElement, Equatable {
         public var errorCode: ErrorCode = .noError
         /// Versions 6+.
         public var errorMessage: String? = nil
@@ -64,8 +52,7 @@ public struct DescribeGroupsResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 5
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             if version >= 6 {
                 self.errorMessage = try reader.readNullableString(compact: flexible)
@@ -74,16 +61,7 @@ public struct DescribeGroupsResponse: KafkaResponse, Equatable {
             self.groupState = try reader.readString(compact: flexible)
             self.protocolType = try reader.readString(compact: flexible)
             self.protocolData = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 7) {
-                var elements: [DescribedGroupMember] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DescribedGroupMember(from: &reader, version: version))
-                }
-                self.members = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.members = try reader.readArray(elementSizeMin: 7, version: version, flexible: flexible)
             if version >= 3 {
                 self.authorizedOperations = try reader.readInt32()
             }
@@ -92,8 +70,7 @@ public struct DescribeGroupsResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 5
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             if version >= 6 {
                 writer.writeNullableText(self.errorMessage, compact: flexible)
@@ -102,10 +79,7 @@ public struct DescribeGroupsResponse: KafkaResponse, Equatable {
             writer.writeString(self.groupState, compact: flexible)
             writer.writeString(self.protocolType, compact: flexible)
             writer.writeString(self.protocolData, compact: flexible)
-            writer.writeCount(self.members.count, compact: flexible)
-            for element in self.members {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.members, version: version, flexible: flexible)
             if version >= 3 {
                 writer.writeInt32(self.authorizedOperations)
             }
@@ -115,7 +89,7 @@ public struct DescribeGroupsResponse: KafkaResponse, Equatable {
         }
     }
 
-    public struct DescribedGroupMember: Sendable, Equatable {
+    public struct DescribedGroupMember: Sendable, ArrayElement, Equatable {
         public var memberId: String = ""
         /// Versions 4+.
         public var groupInstanceId: String? = nil
@@ -126,8 +100,7 @@ public struct DescribeGroupsResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 5
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.memberId = try reader.readString(compact: flexible)
             if version >= 4 {
                 self.groupInstanceId = try reader.readNullableString(compact: flexible)
@@ -141,8 +114,7 @@ public struct DescribeGroupsResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 5
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.memberId, compact: flexible)
             if version >= 4 {
                 writer.writeNullableString(self.groupInstanceId, compact: flexible)

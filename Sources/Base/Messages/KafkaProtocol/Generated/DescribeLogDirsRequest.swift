@@ -18,16 +18,7 @@ public struct DescribeLogDirsRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 2
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [DescribableLogDirTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribableLogDirTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            self.topics = nil
-        }
+        self.topics = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -36,51 +27,30 @@ public struct DescribeLogDirsRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 2
-        if let elements = self.topics {
-            writer.writeCount(elements.count, compact: flexible)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: flexible)
-        }
+        writer.writeNullableArray(self.topics, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribableLogDirTopic: Sendable {
+    public struct DescribableLogDirTopic: Sendable, ArrayElement {
         public var topic: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topic = try reader.readString(compact: flexible)
             reader.weighElements(by: self.topic)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topic, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }

@@ -22,16 +22,7 @@ public struct DescribeLogDirsResponse: KafkaResponse {
         if version >= 3 {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 5) {
-            var elements: [DescribeLogDirsResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribeLogDirsResult(from: &reader, version: version))
-            }
-            self.results = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.results = try reader.readArray(elementSizeMin: 5, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -44,16 +35,13 @@ public struct DescribeLogDirsResponse: KafkaResponse {
         if version >= 3 {
             writer.writeInt16(self.errorCode.rawValue)
         }
-        writer.writeCount(self.results.count, compact: flexible)
-        for element in self.results {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.results, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribeLogDirsResult: Sendable {
+    public struct DescribeLogDirsResult: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         public var logDir: String = ""
         public var topics: [DescribeLogDirsTopic] = []
@@ -66,20 +54,10 @@ public struct DescribeLogDirsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.logDir = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [DescribeLogDirsTopic] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DescribeLogDirsTopic(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
             if version >= 4 {
                 self.totalBytes = try reader.readInt64()
                 self.usableBytes = try reader.readInt64()
@@ -92,14 +70,10 @@ public struct DescribeLogDirsResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeString(self.logDir, compact: flexible)
-            writer.writeCount(self.topics.count, compact: flexible)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: flexible)
             if version >= 4 {
                 writer.writeInt64(self.totalBytes)
                 writer.writeInt64(self.usableBytes)
@@ -113,44 +87,30 @@ public struct DescribeLogDirsResponse: KafkaResponse {
         }
     }
 
-    public struct DescribeLogDirsTopic: Sendable {
+    public struct DescribeLogDirsTopic: Sendable, ArrayElement {
         public var name: String = ""
         public var partitions: [DescribeLogDirsPartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 21) {
-                var elements: [DescribeLogDirsPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DescribeLogDirsPartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 21, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct DescribeLogDirsPartition: Sendable {
+    public struct DescribeLogDirsPartition: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var partitionSize: Int64 = 0
         public var offsetLag: Int64 = 0
@@ -158,8 +118,7 @@ public struct DescribeLogDirsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.partitionSize = try reader.readInt64()
             self.offsetLag = try reader.readInt64()
@@ -169,8 +128,7 @@ public struct DescribeLogDirsResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt64(self.partitionSize)
             writer.writeInt64(self.offsetLag)

@@ -17,56 +17,32 @@ public struct DescribeProducersRequest: KafkaRequest {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TopicRequest] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicRequest(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicRequest: Sendable {
+    public struct TopicRequest: Sendable, ArrayElement {
         public var name: String = ""
         public var partitionIndexes: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             reader.weighElements(by: self.name)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitionIndexes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitionIndexes = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
-            writer.writeCount(self.partitionIndexes.count, compact: true)
-            for element in self.partitionIndexes {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitionIndexes, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -16,61 +16,37 @@ public struct DescribeProducersResponse: KafkaResponse {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TopicResponse] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicResponse(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicResponse: Sendable {
+    public struct TopicResponse: Sendable, ArrayElement {
         public var name: String = ""
         public var partitions: [PartitionResponse] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 9) {
-                var elements: [PartitionResponse] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionResponse(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 9, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionResponse: Sendable {
+    public struct PartitionResponse: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = nil
@@ -78,36 +54,24 @@ public struct DescribeProducersResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 37) {
-                var elements: [ProducerState] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try ProducerState(from: &reader, version: version))
-                }
-                self.activeProducers = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.activeProducers = try reader.readArray(elementSizeMin: 37, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: true)
-            writer.writeCount(self.activeProducers.count, compact: true)
-            for element in self.activeProducers {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.activeProducers, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct ProducerState: Sendable {
+    public struct ProducerState: Sendable, ArrayElement {
         public var producerId: ProducerID = 0
         public var producerEpoch: Int32 = 0
         public var lastSequence: Int32 = -1
@@ -117,7 +81,7 @@ public struct DescribeProducersResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.producerId = ProducerID(rawValue: try reader.readInt64())
             self.producerEpoch = try reader.readInt32()
             self.lastSequence = try reader.readInt32()
@@ -127,7 +91,7 @@ public struct DescribeProducersResponse: KafkaResponse {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.producerId.rawValue)
             writer.writeInt32(self.producerEpoch)
             writer.writeInt32(self.lastSequence)

@@ -23,27 +23,9 @@ public struct DescribeQuorumResponse: KafkaResponse, Equatable {
         if version >= 2 {
             self.errorMessage = try reader.readNullableString(compact: true)
         }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TopicData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicData(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         if version >= 2 {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-                var elements: [Node] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try Node(from: &reader, version: version))
-                }
-                self.nodes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.nodes = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
         }
         try reader.skipTaggedFields()
     }
@@ -54,51 +36,33 @@ public struct DescribeQuorumResponse: KafkaResponse, Equatable {
         if version >= 2 {
             writer.writeNullableText(self.errorMessage, compact: true)
         }
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         if version >= 2 {
-            writer.writeCount(self.nodes.count, compact: true)
-            for element in self.nodes {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.nodes, version: version, flexible: true)
         }
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicData: Sendable, Equatable {
+    public struct TopicData: Sendable, ArrayElement, Equatable {
         public var topicName: String = ""
         public var partitions: [PartitionData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 25) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 25, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionData: Sendable, Equatable {
+    public struct PartitionData: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         /// Versions 2+.
@@ -111,7 +75,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             if version >= 2 {
@@ -120,30 +84,12 @@ public struct DescribeQuorumResponse: KafkaResponse, Equatable {
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             self.highWatermark = Offset(rawValue: try reader.readInt64())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 13) {
-                var elements: [ReplicaState] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try ReplicaState(from: &reader, version: version))
-                }
-                self.currentVoters = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 13) {
-                var elements: [ReplicaState] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try ReplicaState(from: &reader, version: version))
-                }
-                self.observers = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.currentVoters = try reader.readArray(elementSizeMin: 13, version: version, flexible: true)
+            self.observers = try reader.readArray(elementSizeMin: 13, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             if version >= 2 {
@@ -152,64 +98,46 @@ public struct DescribeQuorumResponse: KafkaResponse, Equatable {
             writer.writeInt32(self.leaderId.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
             writer.writeInt64(self.highWatermark.rawValue)
-            writer.writeCount(self.currentVoters.count, compact: true)
-            for element in self.currentVoters {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.observers.count, compact: true)
-            for element in self.observers {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.currentVoters, version: version, flexible: true)
+            writer.writeArray(self.observers, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct Node: Sendable, Equatable {
+    public struct Node: Sendable, ArrayElement, Equatable {
         public var nodeId: NodeID = 0
         public var listeners: [Listener] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.nodeId = NodeID(rawValue: try reader.readInt32())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
-                var elements: [Listener] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try Listener(from: &reader, version: version))
-                }
-                self.listeners = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.listeners = try reader.readArray(elementSizeMin: 5, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.nodeId.rawValue)
-            writer.writeCount(self.listeners.count, compact: true)
-            for element in self.listeners {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.listeners, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct Listener: Sendable, Equatable {
+    public struct Listener: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var host: String = ""
         public var port: UInt16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
@@ -217,7 +145,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Equatable {
         }
     }
 
-    public struct ReplicaState: Sendable, Equatable {
+    public struct ReplicaState: Sendable, ArrayElement, Equatable {
         public var replicaId: NodeID = 0
         /// Versions 2+.
         public var replicaDirectoryId: KafkaUUID = .zero
@@ -229,7 +157,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.replicaId = NodeID(rawValue: try reader.readInt32())
             if version >= 2 {
                 self.replicaDirectoryId = try reader.readUUID()
@@ -242,7 +170,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.replicaId.rawValue)
             if version >= 2 {
                 writer.writeUUID(self.replicaDirectoryId)

@@ -17,92 +17,52 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [DescribeShareGroupOffsetsRequestGroup] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribeShareGroupOffsetsRequestGroup(from: &reader, version: version))
-            }
-            self.groups = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.groups = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.groups.count, compact: true)
-        for element in self.groups {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.groups, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DescribeShareGroupOffsetsRequestGroup: Sendable {
+    public struct DescribeShareGroupOffsetsRequestGroup: Sendable, ArrayElement {
         public var groupId: String = ""
         public var topics: [DescribeShareGroupOffsetsRequestTopic]? = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.groupId = try reader.readString(compact: true)
             reader.weighElements(by: self.groupId)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [DescribeShareGroupOffsetsRequestTopic] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DescribeShareGroupOffsetsRequestTopic(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                self.topics = nil
-            }
+            self.topics = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.groupId, compact: true)
-            if let elements = self.topics {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    element.encode(into: &writer, version: version)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.topics, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribeShareGroupOffsetsRequestTopic: Sendable {
+    public struct DescribeShareGroupOffsetsRequestTopic: Sendable, ArrayElement {
         public var topicName: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
             reader.weighElements(by: self.topicName)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -16,30 +16,18 @@ public struct DescribeShareGroupOffsetsResponse: KafkaResponse {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-            var elements: [DescribeShareGroupOffsetsResponseGroup] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribeShareGroupOffsetsResponseGroup(from: &reader, version: version))
-            }
-            self.groups = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.groups = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.groups.count, compact: true)
-        for element in self.groups {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.groups, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DescribeShareGroupOffsetsResponseGroup: Sendable {
+    public struct DescribeShareGroupOffsetsResponseGroup: Sendable, ArrayElement {
         public var groupId: String = ""
         public var topics: [DescribeShareGroupOffsetsResponseTopic] = []
         public var errorCode: ErrorCode = .noError
@@ -47,70 +35,46 @@ public struct DescribeShareGroupOffsetsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.groupId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 19) {
-                var elements: [DescribeShareGroupOffsetsResponseTopic] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DescribeShareGroupOffsetsResponseTopic(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 19, version: version, flexible: true)
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.groupId, compact: true)
-            writer.writeCount(self.topics.count, compact: true)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: true)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribeShareGroupOffsetsResponseTopic: Sendable {
+    public struct DescribeShareGroupOffsetsResponseTopic: Sendable, ArrayElement {
         public var topicName: String = ""
         public var topicId: TopicID = .zero
         public var partitions: [DescribeShareGroupOffsetsResponsePartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 20) {
-                var elements: [DescribeShareGroupOffsetsResponsePartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DescribeShareGroupOffsetsResponsePartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 20, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: true)
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribeShareGroupOffsetsResponsePartition: Sendable {
+    public struct DescribeShareGroupOffsetsResponsePartition: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var startOffset: Offset = 0
         public var leaderEpoch: LeaderEpoch = 0
@@ -121,7 +85,7 @@ public struct DescribeShareGroupOffsetsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.startOffset = Offset(rawValue: try reader.readInt64())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
@@ -133,7 +97,7 @@ public struct DescribeShareGroupOffsetsResponse: KafkaResponse {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt64(self.startOffset.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)

@@ -19,48 +19,36 @@ public struct DescribeTopicPartitionsRequest: KafkaRequest {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
-            var elements: [TopicRequest] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicRequest(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 2, version: version, flexible: true)
         self.responsePartitionLimit = try reader.readInt32()
-        self.cursor = try reader.readInt8() < 0 ? nil : Cursor(from: &reader, version: version)
+        self.cursor = try reader.readInt8() < 0 ? nil : Cursor(from: &reader, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeInt32(self.responsePartitionLimit)
         if let value = self.cursor {
             writer.writeInt8(1)
-            value.encode(into: &writer, version: version)
+            value.encode(into: &writer, version: version, flexible: true)
         } else {
             writer.writeInt8(-1)
         }
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicRequest: Sendable {
+    public struct TopicRequest: Sendable, ArrayElement {
         public var name: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeUnsignedVarint(0)
         }
@@ -72,13 +60,13 @@ public struct DescribeTopicPartitionsRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: true)
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeUnsignedVarint(0)

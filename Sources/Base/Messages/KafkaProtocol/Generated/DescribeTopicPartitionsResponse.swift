@@ -17,37 +17,25 @@ public struct DescribeTopicPartitionsResponse: KafkaResponse {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 26) {
-            var elements: [DescribeTopicPartitionsResponseTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribeTopicPartitionsResponseTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        self.nextCursor = try reader.readInt8() < 0 ? nil : Cursor(from: &reader, version: version)
+        self.topics = try reader.readArray(elementSizeMin: 26, version: version, flexible: true)
+        self.nextCursor = try reader.readInt8() < 0 ? nil : Cursor(from: &reader, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         if let value = self.nextCursor {
             writer.writeInt8(1)
-            value.encode(into: &writer, version: version)
+            value.encode(into: &writer, version: version, flexible: true)
         } else {
             writer.writeInt8(-1)
         }
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DescribeTopicPartitionsResponseTopic: Sendable {
+    public struct DescribeTopicPartitionsResponseTopic: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         public var name: String? = ""
         public var topicId: TopicID = .zero
@@ -57,40 +45,28 @@ public struct DescribeTopicPartitionsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.name = try reader.readNullableString(compact: true)
             self.topicId = TopicID(try reader.readUUID())
             self.isInternal = try reader.readBoolean()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 20) {
-                var elements: [DescribeTopicPartitionsResponsePartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try DescribeTopicPartitionsResponsePartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 20, version: version, flexible: true)
             self.topicAuthorizedOperations = try reader.readInt32()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableString(self.name, compact: true)
             writer.writeUUID(self.topicId.uuid)
             writer.writeBoolean(self.isInternal)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeInt32(self.topicAuthorizedOperations)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct DescribeTopicPartitionsResponsePartition: Sendable {
+    public struct DescribeTopicPartitionsResponsePartition: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         public var partitionIndex: PartitionIndex = 0
         public var leaderId: NodeID = 0
@@ -103,97 +79,29 @@ public struct DescribeTopicPartitionsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.replicaNodes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.isrNodes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.eligibleLeaderReplicas = elements
-            } else {
-                self.eligibleLeaderReplicas = nil
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.lastKnownElr = elements
-            } else {
-                self.lastKnownElr = nil
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.offlineReplicas = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.replicaNodes = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
+            self.isrNodes = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
+            self.eligibleLeaderReplicas = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
+            self.lastKnownElr = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
+            self.offlineReplicas = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt32(self.leaderId.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
-            writer.writeCount(self.replicaNodes.count, compact: true)
-            for element in self.replicaNodes {
-                writer.writeInt32(element.rawValue)
-            }
-            writer.writeCount(self.isrNodes.count, compact: true)
-            for element in self.isrNodes {
-                writer.writeInt32(element.rawValue)
-            }
-            if let elements = self.eligibleLeaderReplicas {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
-            if let elements = self.lastKnownElr {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
-            writer.writeCount(self.offlineReplicas.count, compact: true)
-            for element in self.offlineReplicas {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.replicaNodes, version: version, flexible: true)
+            writer.writeArray(self.isrNodes, version: version, flexible: true)
+            writer.writeNullableArray(self.eligibleLeaderReplicas, version: version, flexible: true)
+            writer.writeNullableArray(self.lastKnownElr, version: version, flexible: true)
+            writer.writeArray(self.offlineReplicas, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
@@ -204,13 +112,13 @@ public struct DescribeTopicPartitionsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: true)
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: true)
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeUnsignedVarint(0)

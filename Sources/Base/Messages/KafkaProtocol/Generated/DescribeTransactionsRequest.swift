@@ -16,25 +16,13 @@ public struct DescribeTransactionsRequest: KafkaRequest {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.transactionalIds = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.transactionalIds = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.transactionalIds.count, compact: true)
-        for element in self.transactionalIds {
-            writer.writeString(element, compact: true)
-        }
+        writer.writeArray(self.transactionalIds, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 }

@@ -16,30 +16,18 @@ public struct DescribeTransactionsResponse: KafkaResponse {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 28) {
-            var elements: [TransactionState] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TransactionState(from: &reader, version: version))
-            }
-            self.transactionStates = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.transactionStates = try reader.readArray(elementSizeMin: 28, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.transactionStates.count, compact: true)
-        for element in self.transactionStates {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.transactionStates, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TransactionState: Sendable {
+    public struct TransactionState: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         public var transactionalId: String = ""
         public var transactionState: String = ""
@@ -51,7 +39,7 @@ public struct DescribeTransactionsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.transactionalId = try reader.readString(compact: true)
             self.transactionState = try reader.readString(compact: true)
@@ -59,20 +47,11 @@ public struct DescribeTransactionsResponse: KafkaResponse {
             self.transactionStartTimeMs = try reader.readInt64()
             self.producerId = ProducerID(rawValue: try reader.readInt64())
             self.producerEpoch = ProducerEpoch(rawValue: try reader.readInt16())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [TopicData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicData(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeString(self.transactionalId, compact: true)
             writer.writeString(self.transactionState, compact: true)
@@ -80,41 +59,26 @@ public struct DescribeTransactionsResponse: KafkaResponse {
             writer.writeInt64(self.transactionStartTimeMs)
             writer.writeInt64(self.producerId.rawValue)
             writer.writeInt16(self.producerEpoch.rawValue)
-            writer.writeCount(self.topics.count, compact: true)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicData: Sendable {
+    public struct TopicData: Sendable, ArrayElement {
         public var topic: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topic = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topic, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -16,43 +16,27 @@ public struct DescribeUserScramCredentialsRequest: KafkaRequest {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
-            var elements: [UserName] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try UserName(from: &reader, version: version))
-            }
-            self.users = elements
-        } else {
-            self.users = nil
-        }
+        self.users = try reader.readNullableArray(elementSizeMin: 2, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        if let elements = self.users {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
+        writer.writeNullableArray(self.users, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct UserName: Sendable {
+    public struct UserName: Sendable, ArrayElement {
         public var name: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeUnsignedVarint(0)
         }

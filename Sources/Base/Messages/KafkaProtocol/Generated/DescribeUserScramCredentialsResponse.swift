@@ -20,16 +20,7 @@ public struct DescribeUserScramCredentialsResponse: KafkaResponse {
         self.throttleTimeMs = try reader.readInt32()
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         self.errorMessage = try reader.readNullableString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-            var elements: [DescribeUserScramCredentialsResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribeUserScramCredentialsResult(from: &reader, version: version))
-            }
-            self.results = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.results = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -38,14 +29,11 @@ public struct DescribeUserScramCredentialsResponse: KafkaResponse {
         writer.writeInt32(self.throttleTimeMs)
         writer.writeInt16(self.errorCode.rawValue)
         writer.writeNullableText(self.errorMessage, compact: true)
-        writer.writeCount(self.results.count, compact: true)
-        for element in self.results {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.results, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DescribeUserScramCredentialsResult: Sendable {
+    public struct DescribeUserScramCredentialsResult: Sendable, ArrayElement {
         public var user: String = ""
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = ""
@@ -53,48 +41,36 @@ public struct DescribeUserScramCredentialsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.user = try reader.readString(compact: true)
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-                var elements: [CredentialInfo] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try CredentialInfo(from: &reader, version: version))
-                }
-                self.credentialInfos = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.credentialInfos = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.user, compact: true)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: true)
-            writer.writeCount(self.credentialInfos.count, compact: true)
-            for element in self.credentialInfos {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.credentialInfos, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct CredentialInfo: Sendable {
+    public struct CredentialInfo: Sendable, ArrayElement {
         public var mechanism: Int8 = 0
         public var iterations: Int32 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.mechanism = try reader.readInt8()
             self.iterations = try reader.readInt32()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt8(self.mechanism)
             writer.writeInt32(self.iterations)
             writer.writeUnsignedVarint(0)

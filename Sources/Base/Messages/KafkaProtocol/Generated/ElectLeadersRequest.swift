@@ -24,16 +24,7 @@ public struct ElectLeadersRequest: KafkaRequest, Equatable {
         if version >= 1 {
             self.electionType = try reader.readInt8()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [TopicPartitions] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicPartitions(from: &reader, version: version))
-            }
-            self.topicPartitions = elements
-        } else {
-            self.topicPartitions = nil
-        }
+        self.topicPartitions = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: flexible)
         self.timeoutMs = try reader.readInt32()
         if flexible {
             try reader.skipTaggedFields()
@@ -46,52 +37,31 @@ public struct ElectLeadersRequest: KafkaRequest, Equatable {
         if version >= 1 {
             writer.writeInt8(self.electionType)
         }
-        if let elements = self.topicPartitions {
-            writer.writeCount(elements.count, compact: flexible)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: flexible)
-        }
+        writer.writeNullableArray(self.topicPartitions, version: version, flexible: flexible)
         writer.writeInt32(self.timeoutMs)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicPartitions: Sendable, Equatable {
+    public struct TopicPartitions: Sendable, ArrayElement, Equatable {
         public var topic: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topic = try reader.readString(compact: flexible)
             reader.weighElements(by: self.topic)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topic, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }

@@ -22,16 +22,7 @@ public struct ElectLeadersResponse: KafkaResponse, Equatable {
         if version >= 1 {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [ReplicaElectionResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ReplicaElectionResult(from: &reader, version: version))
-            }
-            self.replicaElectionResults = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.replicaElectionResults = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -44,61 +35,43 @@ public struct ElectLeadersResponse: KafkaResponse, Equatable {
         if version >= 1 {
             writer.writeInt16(self.errorCode.rawValue)
         }
-        writer.writeCount(self.replicaElectionResults.count, compact: flexible)
-        for element in self.replicaElectionResults {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.replicaElectionResults, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct ReplicaElectionResult: Sendable, Equatable {
+    public struct ReplicaElectionResult: Sendable, ArrayElement, Equatable {
         public var topic: String = ""
         public var partitionResult: [PartitionResult] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topic = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 8) {
-                var elements: [PartitionResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionResult(from: &reader, version: version))
-                }
-                self.partitionResult = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitionResult = try reader.readArray(elementSizeMin: 8, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topic, compact: flexible)
-            writer.writeCount(self.partitionResult.count, compact: flexible)
-            for element in self.partitionResult {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitionResult, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct PartitionResult: Sendable, Equatable {
+    public struct PartitionResult: Sendable, ArrayElement, Equatable {
         public var partitionId: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 2
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionId = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: flexible)
@@ -107,8 +80,7 @@ public struct ElectLeadersResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 2
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionId.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: flexible)

@@ -22,27 +22,9 @@ public struct EndQuorumEpochRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 1
         self.clusterId = try reader.readNullableString(compact: flexible)
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [TopicData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicData(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if version >= 1 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 5) {
-                var elements: [LeaderEndpoint] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try LeaderEndpoint(from: &reader, version: version))
-                }
-                self.leaderEndpoints = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.leaderEndpoints = try reader.readArray(elementSizeMin: 5, version: version, flexible: flexible)
         }
         if flexible {
             try reader.skipTaggedFields()
@@ -53,60 +35,40 @@ public struct EndQuorumEpochRequest: KafkaRequest, Equatable {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 1
         writer.writeNullableString(self.clusterId, compact: flexible)
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if version >= 1 {
-            writer.writeCount(self.leaderEndpoints.count, compact: flexible)
-            for element in self.leaderEndpoints {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.leaderEndpoints, version: version, flexible: flexible)
         }
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicData: Sendable, Equatable {
+    public struct TopicData: Sendable, ArrayElement, Equatable {
         public var topicName: String = ""
         public var partitions: [PartitionData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicName = try reader.readString(compact: flexible)
             reader.weighElements(by: self.topicName)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 14) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 14, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topicName, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct PartitionData: Sendable, Equatable {
+    public struct PartitionData: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var leaderId: NodeID = 0
         public var leaderEpoch: LeaderEpoch = 0
@@ -117,56 +79,30 @@ public struct EndQuorumEpochRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             if version == 0 {
-                if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.preferredSuccessors = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.preferredSuccessors = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             }
             if version >= 1 {
-                if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 21) {
-                    var elements: [ReplicaInfo] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try ReplicaInfo(from: &reader, version: version))
-                    }
-                    self.preferredCandidates = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.preferredCandidates = try reader.readArray(elementSizeMin: 21, version: version, flexible: flexible)
             }
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt32(self.leaderId.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
             if version == 0 {
-                writer.writeCount(self.preferredSuccessors.count, compact: flexible)
-                for element in self.preferredSuccessors {
-                    writer.writeInt32(element.rawValue)
-                }
+                writer.writeArray(self.preferredSuccessors, version: version, flexible: flexible)
             }
             if version >= 1 {
-                writer.writeCount(self.preferredCandidates.count, compact: flexible)
-                for element in self.preferredCandidates {
-                    element.encode(into: &writer, version: version)
-                }
+                writer.writeArray(self.preferredCandidates, version: version, flexible: flexible)
             }
             if flexible {
                 writer.writeUnsignedVarint(0)
@@ -174,40 +110,40 @@ public struct EndQuorumEpochRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct ReplicaInfo: Sendable, Equatable {
+    public struct ReplicaInfo: Sendable, ArrayElement, Equatable {
         public var candidateId: NodeID = 0
         public var candidateDirectoryId: KafkaUUID = .zero
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.candidateId = NodeID(rawValue: try reader.readInt32())
             self.candidateDirectoryId = try reader.readUUID()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.candidateId.rawValue)
             writer.writeUUID(self.candidateDirectoryId)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct LeaderEndpoint: Sendable, Equatable {
+    public struct LeaderEndpoint: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var host: String = ""
         public var port: UInt16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)

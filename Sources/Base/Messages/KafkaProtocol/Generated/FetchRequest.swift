@@ -53,27 +53,9 @@ public struct FetchRequest: KafkaRequest, Equatable {
             self.sessionId = try reader.readInt32()
             self.sessionEpoch = try reader.readInt32()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [FetchTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try FetchTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if version >= 7 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [ForgottenTopic] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try ForgottenTopic(from: &reader, version: version))
-                }
-                self.forgottenTopicsData = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.forgottenTopicsData = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         }
         if version >= 11 {
             self.rackId = try reader.readString(compact: flexible)
@@ -85,7 +67,7 @@ public struct FetchRequest: KafkaRequest, Equatable {
                 case 0:
                     self.clusterId = try reader.readNullableString(compact: flexible)
                 case 1 where version >= 15:
-                    self.replicaState = try ReplicaState(from: &reader, version: version)
+                    self.replicaState = try ReplicaState(from: &reader, version: version, flexible: flexible)
                 default:
                     try reader.skipTaggedField(tagged)
                 }
@@ -111,15 +93,9 @@ public struct FetchRequest: KafkaRequest, Equatable {
             writer.writeInt32(self.sessionId)
             writer.writeInt32(self.sessionEpoch)
         }
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if version >= 7 {
-            writer.writeCount(self.forgottenTopicsData.count, compact: flexible)
-            for element in self.forgottenTopicsData {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.forgottenTopicsData, version: version, flexible: flexible)
         }
         if version >= 11 {
             writer.writeString(self.rackId, compact: flexible)
@@ -136,7 +112,7 @@ public struct FetchRequest: KafkaRequest, Equatable {
             }
             if version >= 15 && self.replicaState != ReplicaState() {
                 let start = writer.beginTaggedField(1)
-                self.replicaState.encode(into: &writer, version: version)
+                self.replicaState.encode(into: &writer, version: version, flexible: flexible)
                 writer.endTaggedField(from: start)
             }
         }
@@ -148,20 +124,20 @@ public struct FetchRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.replicaId = NodeID(rawValue: try reader.readInt32())
             self.replicaEpoch = BrokerEpoch(rawValue: try reader.readInt64())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.replicaId.rawValue)
             writer.writeInt64(self.replicaEpoch.rawValue)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct FetchTopic: Sendable, Equatable {
+    public struct FetchTopic: Sendable, ArrayElement, Equatable {
         /// Versions 0-12.
         public var topic: String = ""
         /// Versions 13+.
@@ -170,8 +146,7 @@ public struct FetchRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 12
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 12 {
                 self.topic = try reader.readString(compact: flexible)
                 reader.weighElements(by: self.topic)
@@ -179,40 +154,27 @@ public struct FetchRequest: KafkaRequest, Equatable {
             if version >= 13 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 16) {
-                var elements: [FetchPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try FetchPartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 16, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 12
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 12 {
                 writer.writeString(self.topic, compact: flexible)
             }
             if version >= 13 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct FetchPartition: Sendable, Equatable {
+    public struct FetchPartition: Sendable, ArrayElement, Equatable {
         public var partition: PartitionIndex = 0
         /// Versions 9+.
         public var currentLeaderEpoch: LeaderEpoch = -1
@@ -229,8 +191,7 @@ public struct FetchRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 12
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             if version >= 9 {
                 self.currentLeaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
@@ -258,8 +219,7 @@ public struct FetchRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 12
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partition.rawValue)
             if version >= 9 {
                 writer.writeInt32(self.currentLeaderEpoch.rawValue)
@@ -291,7 +251,7 @@ public struct FetchRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct ForgottenTopic: Sendable, Equatable {
+    public struct ForgottenTopic: Sendable, ArrayElement, Equatable {
         /// Versions 7-12.
         public var topic: String = ""
         /// Versions 13+.
@@ -300,8 +260,7 @@ public struct FetchRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 12
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 12 {
                 self.topic = try reader.readString(compact: flexible)
                 reader.weighElements(by: self.topic)
@@ -309,33 +268,20 @@ public struct FetchRequest: KafkaRequest, Equatable {
             if version >= 13 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 12
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 12 {
                 writer.writeString(self.topic, compact: flexible)
             }
             if version >= 13 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }

@@ -30,31 +30,13 @@ public struct FetchResponse: KafkaResponse, Equatable {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.sessionId = try reader.readInt32()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [FetchableTopicResponse] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try FetchableTopicResponse(from: &reader, version: version))
-            }
-            self.responses = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.responses = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             var tagged = try reader.readTaggedFields()
             while let tag = try reader.nextTaggedField(&tagged) {
                 switch tag {
                 case 0 where version >= 16:
-                    if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 11) {
-                        var elements: [NodeEndpoint] = []
-                        elements.reserveCapacity(count)
-                        for _ in 0..<count {
-                            elements.append(try NodeEndpoint(from: &reader, version: version))
-                        }
-                        self.nodeEndpoints = elements
-                    } else {
-                        throw reader.failure(.unexpectedNull)
-                    }
+                    self.nodeEndpoints = try reader.readArray(elementSizeMin: 11, version: version, flexible: flexible)
                 default:
                     try reader.skipTaggedField(tagged)
                 }
@@ -72,26 +54,20 @@ public struct FetchResponse: KafkaResponse, Equatable {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeInt32(self.sessionId)
         }
-        writer.writeCount(self.responses.count, compact: flexible)
-        for element in self.responses {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.responses, version: version, flexible: flexible)
         if flexible {
             var taggedFieldCount: UInt32 = 0
             if version >= 16 && !self.nodeEndpoints.isEmpty { taggedFieldCount += 1 }
             writer.writeUnsignedVarint(taggedFieldCount)
             if version >= 16 && !self.nodeEndpoints.isEmpty {
                 let start = writer.beginTaggedField(0)
-                writer.writeCount(self.nodeEndpoints.count, compact: flexible)
-                for element in self.nodeEndpoints {
-                    element.encode(into: &writer, version: version)
-                }
+                writer.writeArray(self.nodeEndpoints, version: version, flexible: flexible)
                 writer.endTaggedField(from: start)
             }
         }
     }
 
-    public struct FetchableTopicResponse: Sendable, Equatable {
+    public struct FetchableTopicResponse: Sendable, ArrayElement, Equatable {
         /// Versions 0-12.
         public var topic: String = ""
         /// Versions 13+.
@@ -100,48 +76,34 @@ public struct FetchResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 12
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 12 {
                 self.topic = try reader.readString(compact: flexible)
             }
             if version >= 13 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 18) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 18, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 12
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 12 {
                 writer.writeString(self.topic, compact: flexible)
             }
             if version >= 13 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct PartitionData: Sendable, Equatable {
+    public struct PartitionData: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var highWatermark: Offset = 0
@@ -163,8 +125,7 @@ public struct FetchResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 12
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.highWatermark = Offset(rawValue: try reader.readInt64())
@@ -175,16 +136,7 @@ public struct FetchResponse: KafkaResponse, Equatable {
                 self.logStartOffset = Offset(rawValue: try reader.readInt64())
             }
             if version >= 4 {
-                if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 16) {
-                    var elements: [AbortedTransaction] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try AbortedTransaction(from: &reader, version: version))
-                    }
-                    self.abortedTransactions = elements
-                } else {
-                    self.abortedTransactions = nil
-                }
+                self.abortedTransactions = try reader.readNullableArray(elementSizeMin: 16, version: version, flexible: flexible)
             }
             if version >= 11 {
                 self.preferredReadReplica = NodeID(rawValue: try reader.readInt32())
@@ -195,11 +147,11 @@ public struct FetchResponse: KafkaResponse, Equatable {
                 while let tag = try reader.nextTaggedField(&tagged) {
                     switch tag {
                     case 0:
-                        self.divergingEpoch = try EpochEndOffset(from: &reader, version: version)
+                        self.divergingEpoch = try EpochEndOffset(from: &reader, version: version, flexible: flexible)
                     case 1:
-                        self.currentLeader = try LeaderIdAndEpoch(from: &reader, version: version)
+                        self.currentLeader = try LeaderIdAndEpoch(from: &reader, version: version, flexible: flexible)
                     case 2:
-                        self.snapshotId = try SnapshotId(from: &reader, version: version)
+                        self.snapshotId = try SnapshotId(from: &reader, version: version, flexible: flexible)
                     default:
                         try reader.skipTaggedField(tagged)
                     }
@@ -207,8 +159,7 @@ public struct FetchResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 12
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeInt64(self.highWatermark.rawValue)
@@ -219,14 +170,7 @@ public struct FetchResponse: KafkaResponse, Equatable {
                 writer.writeInt64(self.logStartOffset.rawValue)
             }
             if version >= 4 {
-                if let elements = self.abortedTransactions {
-                    writer.writeCount(elements.count, compact: flexible)
-                    for element in elements {
-                        element.encode(into: &writer, version: version)
-                    }
-                } else {
-                    writer.writeCount(-1, compact: flexible)
-                }
+                writer.writeNullableArray(self.abortedTransactions, version: version, flexible: flexible)
             }
             if version >= 11 {
                 writer.writeInt32(self.preferredReadReplica.rawValue)
@@ -240,17 +184,17 @@ public struct FetchResponse: KafkaResponse, Equatable {
                 writer.writeUnsignedVarint(taggedFieldCount)
                 if self.divergingEpoch != EpochEndOffset() {
                     let start = writer.beginTaggedField(0)
-                    self.divergingEpoch.encode(into: &writer, version: version)
+                    self.divergingEpoch.encode(into: &writer, version: version, flexible: flexible)
                     writer.endTaggedField(from: start)
                 }
                 if self.currentLeader != LeaderIdAndEpoch() {
                     let start = writer.beginTaggedField(1)
-                    self.currentLeader.encode(into: &writer, version: version)
+                    self.currentLeader.encode(into: &writer, version: version, flexible: flexible)
                     writer.endTaggedField(from: start)
                 }
                 if self.snapshotId != SnapshotId() {
                     let start = writer.beginTaggedField(2)
-                    self.snapshotId.encode(into: &writer, version: version)
+                    self.snapshotId.encode(into: &writer, version: version, flexible: flexible)
                     writer.endTaggedField(from: start)
                 }
             }
@@ -263,13 +207,13 @@ public struct FetchResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.epoch = LeaderEpoch(rawValue: try reader.readInt32())
             self.endOffset = Offset(rawValue: try reader.readInt64())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.epoch.rawValue)
             writer.writeInt64(self.endOffset.rawValue)
             writer.writeUnsignedVarint(0)
@@ -282,13 +226,13 @@ public struct FetchResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.leaderId.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
             writer.writeUnsignedVarint(0)
@@ -301,27 +245,26 @@ public struct FetchResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.endOffset = Offset(rawValue: try reader.readInt64())
             self.epoch = LeaderEpoch(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.endOffset.rawValue)
             writer.writeInt32(self.epoch.rawValue)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AbortedTransaction: Sendable, Equatable {
+    public struct AbortedTransaction: Sendable, ArrayElement, Equatable {
         public var producerId: ProducerID = 0
         public var firstOffset: Offset = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 12
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.producerId = ProducerID(rawValue: try reader.readInt64())
             self.firstOffset = Offset(rawValue: try reader.readInt64())
             if flexible {
@@ -329,8 +272,7 @@ public struct FetchResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 12
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.producerId.rawValue)
             writer.writeInt64(self.firstOffset.rawValue)
             if flexible {
@@ -339,7 +281,7 @@ public struct FetchResponse: KafkaResponse, Equatable {
         }
     }
 
-    public struct NodeEndpoint: Sendable, Equatable {
+    public struct NodeEndpoint: Sendable, ArrayElement, Equatable {
         public var nodeId: NodeID = 0
         public var host: String = ""
         public var port: Int32 = 0
@@ -347,7 +289,7 @@ public struct FetchResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.nodeId = NodeID(rawValue: try reader.readInt32())
             self.host = try reader.readString(compact: true)
             self.port = try reader.readInt32()
@@ -355,7 +297,7 @@ public struct FetchResponse: KafkaResponse, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.nodeId.rawValue)
             writer.writeString(self.host, compact: true)
             writer.writeInt32(self.port)

@@ -22,16 +22,7 @@ public struct FetchSnapshotRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.replicaId = NodeID(rawValue: try reader.readInt32())
         self.maxBytes = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TopicSnapshot] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicSnapshot(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         var tagged = try reader.readTaggedFields()
         while let tag = try reader.nextTaggedField(&tagged) {
             switch tag {
@@ -47,10 +38,7 @@ public struct FetchSnapshotRequest: KafkaRequest, Equatable {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.replicaId.rawValue)
         writer.writeInt32(self.maxBytes)
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         var taggedFieldCount: UInt32 = 0
         if self.clusterId != nil { taggedFieldCount += 1 }
         writer.writeUnsignedVarint(taggedFieldCount)
@@ -61,39 +49,27 @@ public struct FetchSnapshotRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct TopicSnapshot: Sendable, Equatable {
+    public struct TopicSnapshot: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitions: [PartitionSnapshot] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             reader.weighElements(by: self.name)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 30) {
-                var elements: [PartitionSnapshot] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionSnapshot(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 30, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionSnapshot: Sendable, Equatable {
+    public struct PartitionSnapshot: Sendable, ArrayElement, Equatable {
         public var partition: PartitionIndex = 0
         public var currentLeaderEpoch: LeaderEpoch = 0
         public var snapshotId: SnapshotId = SnapshotId()
@@ -103,10 +79,10 @@ public struct FetchSnapshotRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             self.currentLeaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
-            self.snapshotId = try SnapshotId(from: &reader, version: version)
+            self.snapshotId = try SnapshotId(from: &reader, version: version, flexible: true)
             self.position = try reader.readInt64()
             var tagged = try reader.readTaggedFields()
             while let tag = try reader.nextTaggedField(&tagged) {
@@ -119,10 +95,10 @@ public struct FetchSnapshotRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partition.rawValue)
             writer.writeInt32(self.currentLeaderEpoch.rawValue)
-            self.snapshotId.encode(into: &writer, version: version)
+            self.snapshotId.encode(into: &writer, version: version, flexible: true)
             writer.writeInt64(self.position)
             var taggedFieldCount: UInt32 = 0
             if version >= 1 && self.replicaDirectoryId != .zero { taggedFieldCount += 1 }
@@ -141,13 +117,13 @@ public struct FetchSnapshotRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.endOffset = Offset(rawValue: try reader.readInt64())
             self.epoch = LeaderEpoch(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.endOffset.rawValue)
             writer.writeInt32(self.epoch.rawValue)
             writer.writeUnsignedVarint(0)

@@ -20,30 +20,12 @@ public struct FetchSnapshotResponse: KafkaResponse, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.throttleTimeMs = try reader.readInt32()
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TopicSnapshot] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicSnapshot(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         var tagged = try reader.readTaggedFields()
         while let tag = try reader.nextTaggedField(&tagged) {
             switch tag {
             case 0 where version >= 1:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 8) {
-                    var elements: [NodeEndpoint] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try NodeEndpoint(from: &reader, version: version))
-                    }
-                    self.nodeEndpoints = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.nodeEndpoints = try reader.readArray(elementSizeMin: 8, version: version, flexible: true)
             default:
                 try reader.skipTaggedField(tagged)
             }
@@ -54,55 +36,37 @@ public struct FetchSnapshotResponse: KafkaResponse, Equatable {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.throttleTimeMs)
         writer.writeInt16(self.errorCode.rawValue)
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         var taggedFieldCount: UInt32 = 0
         if version >= 1 && !self.nodeEndpoints.isEmpty { taggedFieldCount += 1 }
         writer.writeUnsignedVarint(taggedFieldCount)
         if version >= 1 && !self.nodeEndpoints.isEmpty {
             let start = writer.beginTaggedField(0)
-            writer.writeCount(self.nodeEndpoints.count, compact: true)
-            for element in self.nodeEndpoints {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.nodeEndpoints, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
     }
 
-    public struct TopicSnapshot: Sendable, Equatable {
+    public struct TopicSnapshot: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitions: [PartitionSnapshot] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 37) {
-                var elements: [PartitionSnapshot] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionSnapshot(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 37, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionSnapshot: Sendable, Equatable {
+    public struct PartitionSnapshot: Sendable, ArrayElement, Equatable {
         public var index: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var snapshotId: SnapshotId = SnapshotId()
@@ -113,10 +77,10 @@ public struct FetchSnapshotResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.index = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-            self.snapshotId = try SnapshotId(from: &reader, version: version)
+            self.snapshotId = try SnapshotId(from: &reader, version: version, flexible: true)
             self.size = try reader.readInt64()
             self.position = try reader.readInt64()
             self.unalignedRecords = .bytes(try reader.readBytes(compact: true))
@@ -124,17 +88,17 @@ public struct FetchSnapshotResponse: KafkaResponse, Equatable {
             while let tag = try reader.nextTaggedField(&tagged) {
                 switch tag {
                 case 0:
-                    self.currentLeader = try LeaderIdAndEpoch(from: &reader, version: version)
+                    self.currentLeader = try LeaderIdAndEpoch(from: &reader, version: version, flexible: true)
                 default:
                     try reader.skipTaggedField(tagged)
                 }
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.index.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
-            self.snapshotId.encode(into: &writer, version: version)
+            self.snapshotId.encode(into: &writer, version: version, flexible: true)
             writer.writeInt64(self.size)
             writer.writeInt64(self.position)
             writer.writeRecords(self.unalignedRecords, compact: true, nullable: false)
@@ -143,7 +107,7 @@ public struct FetchSnapshotResponse: KafkaResponse, Equatable {
             writer.writeUnsignedVarint(taggedFieldCount)
             if self.currentLeader != LeaderIdAndEpoch() {
                 let start = writer.beginTaggedField(0)
-                self.currentLeader.encode(into: &writer, version: version)
+                self.currentLeader.encode(into: &writer, version: version, flexible: true)
                 writer.endTaggedField(from: start)
             }
         }
@@ -155,13 +119,13 @@ public struct FetchSnapshotResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.endOffset = Offset(rawValue: try reader.readInt64())
             self.epoch = LeaderEpoch(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.endOffset.rawValue)
             writer.writeInt32(self.epoch.rawValue)
             writer.writeUnsignedVarint(0)
@@ -174,34 +138,34 @@ public struct FetchSnapshotResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.leaderId.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct NodeEndpoint: Sendable, Equatable {
+    public struct NodeEndpoint: Sendable, ArrayElement, Equatable {
         public var nodeId: NodeID = 0
         public var host: String = ""
         public var port: UInt16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.nodeId = NodeID(rawValue: try reader.readInt32())
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.nodeId.rawValue)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)

@@ -29,16 +29,7 @@ public struct FindCoordinatorRequest: KafkaRequest {
             self.keyType = try reader.readInt8()
         }
         if version >= 4 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: flexible))
-                }
-                self.coordinatorKeys = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.coordinatorKeys = try reader.readArray(elementSizeMin: 1, version: version, flexible: flexible)
         }
         if flexible {
             try reader.skipTaggedFields()
@@ -55,10 +46,7 @@ public struct FindCoordinatorRequest: KafkaRequest {
             writer.writeInt8(self.keyType)
         }
         if version >= 4 {
-            writer.writeCount(self.coordinatorKeys.count, compact: flexible)
-            for element in self.coordinatorKeys {
-                writer.writeString(element, compact: flexible)
-            }
+            writer.writeArray(self.coordinatorKeys, version: version, flexible: flexible)
         }
         if flexible {
             writer.writeUnsignedVarint(0)

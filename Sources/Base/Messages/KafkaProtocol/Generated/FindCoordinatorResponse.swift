@@ -43,16 +43,7 @@ public struct FindCoordinatorResponse: KafkaResponse {
             self.port = try reader.readInt32()
         }
         if version >= 4 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 14) {
-                var elements: [Coordinator] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try Coordinator(from: &reader, version: version))
-                }
-                self.coordinators = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.coordinators = try reader.readArray(elementSizeMin: 14, version: version, flexible: flexible)
         }
         if flexible {
             try reader.skipTaggedFields()
@@ -77,17 +68,14 @@ public struct FindCoordinatorResponse: KafkaResponse {
             writer.writeInt32(self.port)
         }
         if version >= 4 {
-            writer.writeCount(self.coordinators.count, compact: flexible)
-            for element in self.coordinators {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.coordinators, version: version, flexible: flexible)
         }
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct Coordinator: Sendable {
+    public struct Coordinator: Sendable, ArrayElement {
         public var key: String = ""
         public var nodeId: NodeID = 0
         public var host: String = ""
@@ -97,7 +85,7 @@ public struct FindCoordinatorResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.key = try reader.readString(compact: true)
             self.nodeId = NodeID(rawValue: try reader.readInt32())
             self.host = try reader.readString(compact: true)
@@ -107,7 +95,7 @@ public struct FindCoordinatorResponse: KafkaResponse {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.key, compact: true)
             writer.writeInt32(self.nodeId.rawValue)
             writer.writeString(self.host, compact: true)

@@ -26,29 +26,11 @@ public struct GetTelemetrySubscriptionsResponse: KafkaResponse {
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         self.clientInstanceId = try reader.readUUID()
         self.subscriptionId = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [Int8] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readInt8())
-            }
-            self.acceptedCompressionTypes = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.acceptedCompressionTypes = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
         self.pushIntervalMs = try reader.readInt32()
         self.telemetryMaxBytes = try reader.readInt32()
         self.deltaTemporality = try reader.readBoolean()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.requestedMetrics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.requestedMetrics = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -58,17 +40,11 @@ public struct GetTelemetrySubscriptionsResponse: KafkaResponse {
         writer.writeInt16(self.errorCode.rawValue)
         writer.writeUUID(self.clientInstanceId)
         writer.writeInt32(self.subscriptionId)
-        writer.writeCount(self.acceptedCompressionTypes.count, compact: true)
-        for element in self.acceptedCompressionTypes {
-            writer.writeInt8(element)
-        }
+        writer.writeArray(self.acceptedCompressionTypes, version: version, flexible: true)
         writer.writeInt32(self.pushIntervalMs)
         writer.writeInt32(self.telemetryMaxBytes)
         writer.writeBoolean(self.deltaTemporality)
-        writer.writeCount(self.requestedMetrics.count, compact: true)
-        for element in self.requestedMetrics {
-            writer.writeString(element, compact: true)
-        }
+        writer.writeArray(self.requestedMetrics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 }

@@ -18,16 +18,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 1
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-            var elements: [AlterConfigsResource] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try AlterConfigsResource(from: &reader, version: version))
-            }
-            self.resources = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.resources = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
         self.validateOnly = try reader.readBoolean()
         if flexible {
             try reader.skipTaggedFields()
@@ -37,66 +28,48 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Equatable {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 1
-        writer.writeCount(self.resources.count, compact: flexible)
-        for element in self.resources {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.resources, version: version, flexible: flexible)
         writer.writeBoolean(self.validateOnly)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AlterConfigsResource: Sendable, Equatable {
+    public struct AlterConfigsResource: Sendable, ArrayElement, Equatable {
         public var resourceType: Int8 = 0
         public var resourceName: String = ""
         public var configs: [AlterableConfig] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.resourceType = try reader.readInt8()
             self.resourceName = try reader.readString(compact: flexible)
             reader.weighElements(by: self.resourceName)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [AlterableConfig] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AlterableConfig(from: &reader, version: version))
-                }
-                self.configs = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.configs = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt8(self.resourceType)
             writer.writeString(self.resourceName, compact: flexible)
-            writer.writeCount(self.configs.count, compact: flexible)
-            for element in self.configs {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.configs, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct AlterableConfig: Sendable, Equatable {
+    public struct AlterableConfig: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var configOperation: Int8 = 0
         public var value: String? = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             self.configOperation = try reader.readInt8()
             self.value = try reader.readNullableString(compact: flexible)
@@ -105,8 +78,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
             writer.writeInt8(self.configOperation)
             writer.writeNullableString(self.value, compact: flexible)

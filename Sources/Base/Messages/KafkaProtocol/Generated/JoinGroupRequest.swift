@@ -39,16 +39,7 @@ public struct JoinGroupRequest: KafkaRequest, Equatable {
             self.groupInstanceId = try reader.readNullableString(compact: flexible)
         }
         self.protocolType = try reader.readString(compact: flexible)
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [JoinGroupRequestProtocol] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try JoinGroupRequestProtocol(from: &reader, version: version))
-            }
-            self.protocols = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.protocols = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if version >= 8 {
             self.reason = try reader.readNullableString(compact: flexible)
         }
@@ -70,10 +61,7 @@ public struct JoinGroupRequest: KafkaRequest, Equatable {
             writer.writeNullableString(self.groupInstanceId, compact: flexible)
         }
         writer.writeString(self.protocolType, compact: flexible)
-        writer.writeCount(self.protocols.count, compact: flexible)
-        for element in self.protocols {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.protocols, version: version, flexible: flexible)
         if version >= 8 {
             writer.writeNullableString(self.reason, compact: flexible)
         }
@@ -82,14 +70,13 @@ public struct JoinGroupRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct JoinGroupRequestProtocol: Sendable, Equatable {
+    public struct JoinGroupRequestProtocol: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var metadata: ByteSlice = .empty
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 6
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             self.metadata = try reader.readBytes(compact: flexible)
             if flexible {
@@ -97,8 +84,7 @@ public struct JoinGroupRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 6
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
             writer.writeBytes(self.metadata, compact: flexible)
             if flexible {

@@ -45,16 +45,7 @@ public struct JoinGroupResponse: KafkaResponse, Equatable {
             self.skipAssignment = try reader.readBoolean()
         }
         self.memberId = try reader.readString(compact: flexible)
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-            var elements: [JoinGroupResponseMember] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try JoinGroupResponseMember(from: &reader, version: version))
-            }
-            self.members = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.members = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -81,16 +72,13 @@ public struct JoinGroupResponse: KafkaResponse, Equatable {
             writer.writeBoolean(self.skipAssignment)
         }
         writer.writeString(self.memberId, compact: flexible)
-        writer.writeCount(self.members.count, compact: flexible)
-        for element in self.members {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.members, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct JoinGroupResponseMember: Sendable, Equatable {
+    public struct JoinGroupResponseMember: Sendable, ArrayElement, Equatable {
         public var memberId: String = ""
         /// Versions 5+.
         public var groupInstanceId: String? = nil
@@ -98,8 +86,7 @@ public struct JoinGroupResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 6
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.memberId = try reader.readString(compact: flexible)
             if version >= 5 {
                 self.groupInstanceId = try reader.readNullableString(compact: flexible)
@@ -110,8 +97,7 @@ public struct JoinGroupResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 6
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.memberId, compact: flexible)
             if version >= 5 {
                 writer.writeNullableString(self.groupInstanceId, compact: flexible)

@@ -28,16 +28,7 @@ public struct LeaveGroupRequest: KafkaRequest, Equatable {
             reader.weighElements(by: self.memberId)
         }
         if version >= 3 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [MemberIdentity] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try MemberIdentity(from: &reader, version: version))
-                }
-                self.members = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.members = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         }
         if flexible {
             try reader.skipTaggedFields()
@@ -52,17 +43,14 @@ public struct LeaveGroupRequest: KafkaRequest, Equatable {
             writer.writeString(self.memberId, compact: flexible)
         }
         if version >= 3 {
-            writer.writeCount(self.members.count, compact: flexible)
-            for element in self.members {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.members, version: version, flexible: flexible)
         }
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct MemberIdentity: Sendable, Equatable {
+    public struct MemberIdentity: Sendable, ArrayElement, Equatable {
         public var memberId: String = ""
         public var groupInstanceId: String? = nil
         /// Versions 5+.
@@ -70,8 +58,7 @@ public struct LeaveGroupRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.memberId = try reader.readString(compact: flexible)
             self.groupInstanceId = try reader.readNullableString(compact: flexible)
             if version >= 5 {
@@ -82,8 +69,7 @@ public struct LeaveGroupRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.memberId, compact: flexible)
             writer.writeNullableString(self.groupInstanceId, compact: flexible)
             if version >= 5 {

@@ -24,16 +24,7 @@ public struct LeaveGroupResponse: KafkaResponse, Equatable {
         }
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         if version >= 3 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 5) {
-                var elements: [MemberResponse] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try MemberResponse(from: &reader, version: version))
-                }
-                self.members = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.members = try reader.readArray(elementSizeMin: 5, version: version, flexible: flexible)
         }
         if flexible {
             try reader.skipTaggedFields()
@@ -48,25 +39,21 @@ public struct LeaveGroupResponse: KafkaResponse, Equatable {
         }
         writer.writeInt16(self.errorCode.rawValue)
         if version >= 3 {
-            writer.writeCount(self.members.count, compact: flexible)
-            for element in self.members {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.members, version: version, flexible: flexible)
         }
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct MemberResponse: Sendable, Equatable {
+    public struct MemberResponse: Sendable, ArrayElement, Equatable {
         public var memberId: String = ""
         public var groupInstanceId: String? = ""
         public var errorCode: ErrorCode = .noError
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.memberId = try reader.readString(compact: flexible)
             self.groupInstanceId = try reader.readNullableString(compact: flexible)
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
@@ -75,8 +62,7 @@ public struct LeaveGroupResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.memberId, compact: flexible)
             writer.writeNullableString(self.groupInstanceId, compact: flexible)
             writer.writeInt16(self.errorCode.rawValue)

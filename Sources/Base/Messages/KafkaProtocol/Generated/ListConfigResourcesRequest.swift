@@ -18,16 +18,7 @@ public struct ListConfigResourcesRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         if version >= 1 {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [Int8] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readInt8())
-                }
-                self.resourceTypes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.resourceTypes = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
         }
         try reader.skipTaggedFields()
     }
@@ -35,10 +26,7 @@ public struct ListConfigResourcesRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         if version >= 1 {
-            writer.writeCount(self.resourceTypes.count, compact: true)
-            for element in self.resourceTypes {
-                writer.writeInt8(element)
-            }
+            writer.writeArray(self.resourceTypes, version: version, flexible: true)
         }
         writer.writeUnsignedVarint(0)
     }

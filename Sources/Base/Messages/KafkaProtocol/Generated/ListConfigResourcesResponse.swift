@@ -18,16 +18,7 @@ public struct ListConfigResourcesResponse: KafkaResponse {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.throttleTimeMs = try reader.readInt32()
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
-            var elements: [ConfigResource] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ConfigResource(from: &reader, version: version))
-            }
-            self.configResources = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.configResources = try reader.readArray(elementSizeMin: 2, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -35,21 +26,18 @@ public struct ListConfigResourcesResponse: KafkaResponse {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.throttleTimeMs)
         writer.writeInt16(self.errorCode.rawValue)
-        writer.writeCount(self.configResources.count, compact: true)
-        for element in self.configResources {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.configResources, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct ConfigResource: Sendable {
+    public struct ConfigResource: Sendable, ArrayElement {
         public var resourceName: String = ""
         /// Versions 1+.
         public var resourceType: Int8 = 16
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.resourceName = try reader.readString(compact: true)
             if version >= 1 {
                 self.resourceType = try reader.readInt8()
@@ -57,7 +45,7 @@ public struct ListConfigResourcesResponse: KafkaResponse {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.resourceName, compact: true)
             if version >= 1 {
                 writer.writeInt8(self.resourceType)

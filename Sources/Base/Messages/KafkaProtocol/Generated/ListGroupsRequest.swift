@@ -21,28 +21,10 @@ public struct ListGroupsRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 3
         if version >= 4 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: flexible))
-                }
-                self.statesFilter = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.statesFilter = try reader.readArray(elementSizeMin: 1, version: version, flexible: flexible)
         }
         if version >= 5 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: flexible))
-                }
-                self.typesFilter = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.typesFilter = try reader.readArray(elementSizeMin: 1, version: version, flexible: flexible)
         }
         if flexible {
             try reader.skipTaggedFields()
@@ -53,16 +35,10 @@ public struct ListGroupsRequest: KafkaRequest, Equatable {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 3
         if version >= 4 {
-            writer.writeCount(self.statesFilter.count, compact: flexible)
-            for element in self.statesFilter {
-                writer.writeString(element, compact: flexible)
-            }
+            writer.writeArray(self.statesFilter, version: version, flexible: flexible)
         }
         if version >= 5 {
-            writer.writeCount(self.typesFilter.count, compact: flexible)
-            for element in self.typesFilter {
-                writer.writeString(element, compact: flexible)
-            }
+            writer.writeArray(self.typesFilter, version: version, flexible: flexible)
         }
         if flexible {
             writer.writeUnsignedVarint(0)

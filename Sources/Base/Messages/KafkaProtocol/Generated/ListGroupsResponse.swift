@@ -22,16 +22,7 @@ public struct ListGroupsResponse: KafkaResponse, Equatable {
             self.throttleTimeMs = try reader.readInt32()
         }
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [ListedGroup] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ListedGroup(from: &reader, version: version))
-            }
-            self.groups = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.groups = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -44,16 +35,13 @@ public struct ListGroupsResponse: KafkaResponse, Equatable {
             writer.writeInt32(self.throttleTimeMs)
         }
         writer.writeInt16(self.errorCode.rawValue)
-        writer.writeCount(self.groups.count, compact: flexible)
-        for element in self.groups {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.groups, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct ListedGroup: Sendable, Equatable {
+    public struct ListedGroup: Sendable, ArrayElement, Equatable {
         public var groupId: String = ""
         public var protocolType: String = ""
         /// Versions 4+.
@@ -63,8 +51,7 @@ public struct ListGroupsResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 3
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.groupId = try reader.readString(compact: flexible)
             self.protocolType = try reader.readString(compact: flexible)
             if version >= 4 {
@@ -78,8 +65,7 @@ public struct ListGroupsResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 3
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.groupId, compact: flexible)
             writer.writeString(self.protocolType, compact: flexible)
             if version >= 4 {

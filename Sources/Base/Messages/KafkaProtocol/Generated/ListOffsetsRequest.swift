@@ -27,16 +27,7 @@ public struct ListOffsetsRequest: KafkaRequest {
         if version >= 2 {
             self.isolationLevel = try reader.readInt8()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [ListOffsetsTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ListOffsetsTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if version >= 10 {
             self.timeoutMs = try reader.readInt32()
         }
@@ -52,10 +43,7 @@ public struct ListOffsetsRequest: KafkaRequest {
         if version >= 2 {
             writer.writeInt8(self.isolationLevel)
         }
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if version >= 10 {
             writer.writeInt32(self.timeoutMs)
         }
@@ -64,45 +52,31 @@ public struct ListOffsetsRequest: KafkaRequest {
         }
     }
 
-    public struct ListOffsetsTopic: Sendable {
+    public struct ListOffsetsTopic: Sendable, ArrayElement {
         public var name: String = ""
         public var partitions: [ListOffsetsPartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 6
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             reader.weighElements(by: self.name)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 12) {
-                var elements: [ListOffsetsPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try ListOffsetsPartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 12, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 6
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct ListOffsetsPartition: Sendable {
+    public struct ListOffsetsPartition: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         /// Versions 4+.
         public var currentLeaderEpoch: LeaderEpoch = -1
@@ -112,8 +86,7 @@ public struct ListOffsetsRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 6
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             if version >= 4 {
                 self.currentLeaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
@@ -127,8 +100,7 @@ public struct ListOffsetsRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 6
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             if version >= 4 {
                 writer.writeInt32(self.currentLeaderEpoch.rawValue)

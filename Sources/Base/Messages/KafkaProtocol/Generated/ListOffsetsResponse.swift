@@ -20,16 +20,7 @@ public struct ListOffsetsResponse: KafkaResponse {
         if version >= 2 {
             self.throttleTimeMs = try reader.readInt32()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [ListOffsetsTopicResponse] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ListOffsetsTopicResponse(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -41,53 +32,36 @@ public struct ListOffsetsResponse: KafkaResponse {
         if version >= 2 {
             writer.writeInt32(self.throttleTimeMs)
         }
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct ListOffsetsTopicResponse: Sendable {
+    public struct ListOffsetsTopicResponse: Sendable, ArrayElement {
         public var name: String = ""
         public var partitions: [ListOffsetsPartitionResponse] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 6
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 10) {
-                var elements: [ListOffsetsPartitionResponse] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try ListOffsetsPartitionResponse(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 10, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 6
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct ListOffsetsPartitionResponse: Sendable {
+    public struct ListOffsetsPartitionResponse: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         /// Versions 0.
@@ -101,21 +75,11 @@ public struct ListOffsetsResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 6
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             if version == 0 {
-                if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 8) {
-                    var elements: [Offset] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(Offset(rawValue: try reader.readInt64()))
-                    }
-                    self.oldStyleOffsets = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.oldStyleOffsets = try reader.readArray(elementSizeMin: 8, version: version, flexible: flexible)
             }
             if version >= 1 {
                 self.timestamp = Timestamp(rawValue: try reader.readInt64())
@@ -129,15 +93,11 @@ public struct ListOffsetsResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 6
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             if version == 0 {
-                writer.writeCount(self.oldStyleOffsets.count, compact: flexible)
-                for element in self.oldStyleOffsets {
-                    writer.writeInt64(element.rawValue)
-                }
+                writer.writeArray(self.oldStyleOffsets, version: version, flexible: flexible)
             }
             if version >= 1 {
                 writer.writeInt64(self.timestamp.rawValue)

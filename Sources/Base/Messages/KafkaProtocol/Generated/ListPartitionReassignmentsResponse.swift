@@ -20,16 +20,7 @@ public struct ListPartitionReassignmentsResponse: KafkaResponse, Equatable {
         self.throttleTimeMs = try reader.readInt32()
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         self.errorMessage = try reader.readNullableString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [OngoingTopicReassignment] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try OngoingTopicReassignment(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -38,45 +29,30 @@ public struct ListPartitionReassignmentsResponse: KafkaResponse, Equatable {
         writer.writeInt32(self.throttleTimeMs)
         writer.writeInt16(self.errorCode.rawValue)
         writer.writeNullableText(self.errorMessage, compact: true)
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct OngoingTopicReassignment: Sendable, Equatable {
+    public struct OngoingTopicReassignment: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitions: [OngoingPartitionReassignment] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 8) {
-                var elements: [OngoingPartitionReassignment] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OngoingPartitionReassignment(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 8, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct OngoingPartitionReassignment: Sendable, Equatable {
+    public struct OngoingPartitionReassignment: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var replicas: [NodeID] = []
         public var addingReplicas: [NodeID] = []
@@ -84,55 +60,19 @@ public struct ListPartitionReassignmentsResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.replicas = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.addingReplicas = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.removingReplicas = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.replicas = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
+            self.addingReplicas = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
+            self.removingReplicas = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
-            writer.writeCount(self.replicas.count, compact: true)
-            for element in self.replicas {
-                writer.writeInt32(element.rawValue)
-            }
-            writer.writeCount(self.addingReplicas.count, compact: true)
-            for element in self.addingReplicas {
-                writer.writeInt32(element.rawValue)
-            }
-            writer.writeCount(self.removingReplicas.count, compact: true)
-            for element in self.removingReplicas {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.replicas, version: version, flexible: true)
+            writer.writeArray(self.addingReplicas, version: version, flexible: true)
+            writer.writeArray(self.removingReplicas, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -22,26 +22,8 @@ public struct ListTransactionsRequest: KafkaRequest {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.stateFilters = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 8) {
-            var elements: [ProducerID] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(ProducerID(rawValue: try reader.readInt64()))
-            }
-            self.producerIdFilters = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.stateFilters = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+        self.producerIdFilters = try reader.readArray(elementSizeMin: 8, version: version, flexible: true)
         if version >= 1 {
             self.durationFilter = try reader.readInt64()
         }
@@ -53,14 +35,8 @@ public struct ListTransactionsRequest: KafkaRequest {
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.stateFilters.count, compact: true)
-        for element in self.stateFilters {
-            writer.writeString(element, compact: true)
-        }
-        writer.writeCount(self.producerIdFilters.count, compact: true)
-        for element in self.producerIdFilters {
-            writer.writeInt64(element.rawValue)
-        }
+        writer.writeArray(self.stateFilters, version: version, flexible: true)
+        writer.writeArray(self.producerIdFilters, version: version, flexible: true)
         if version >= 1 {
             writer.writeInt64(self.durationFilter)
         }

@@ -19,26 +19,8 @@ public struct ListTransactionsResponse: KafkaResponse {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.throttleTimeMs = try reader.readInt32()
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.unknownStateFilters = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 11) {
-            var elements: [TransactionState] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TransactionState(from: &reader, version: version))
-            }
-            self.transactionStates = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.unknownStateFilters = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+        self.transactionStates = try reader.readArray(elementSizeMin: 11, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -46,32 +28,26 @@ public struct ListTransactionsResponse: KafkaResponse {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.throttleTimeMs)
         writer.writeInt16(self.errorCode.rawValue)
-        writer.writeCount(self.unknownStateFilters.count, compact: true)
-        for element in self.unknownStateFilters {
-            writer.writeString(element, compact: true)
-        }
-        writer.writeCount(self.transactionStates.count, compact: true)
-        for element in self.transactionStates {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.unknownStateFilters, version: version, flexible: true)
+        writer.writeArray(self.transactionStates, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TransactionState: Sendable {
+    public struct TransactionState: Sendable, ArrayElement {
         public var transactionalId: String = ""
         public var producerId: ProducerID = 0
         public var transactionState: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.transactionalId = try reader.readString(compact: true)
             self.producerId = ProducerID(rawValue: try reader.readInt64())
             self.transactionState = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.transactionalId, compact: true)
             writer.writeInt64(self.producerId.rawValue)
             writer.writeString(self.transactionState, compact: true)

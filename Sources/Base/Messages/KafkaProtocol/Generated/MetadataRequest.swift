@@ -25,18 +25,7 @@ public struct MetadataRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 9
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 2) {
-            var elements: [MetadataRequestTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try MetadataRequestTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else if version >= 1 {
-            self.topics = nil
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readNullableArray(elementSizeMin: 2, version: version, flexible: flexible, nullable: version >= 1)
         if version >= 4 {
             self.allowAutoTopicCreation = try reader.readBoolean()
         }
@@ -54,14 +43,7 @@ public struct MetadataRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 9
-        if let elements = self.topics {
-            writer.writeCount(elements.count, compact: flexible)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(version >= 1 ? -1 : 0, compact: flexible)
-        }
+        writer.writeNullableArray(self.topics, version: version, flexible: flexible, nullable: version >= 1)
         if version >= 4 {
             writer.writeBoolean(self.allowAutoTopicCreation)
         }
@@ -76,7 +58,7 @@ public struct MetadataRequest: KafkaRequest {
         }
     }
 
-    public struct MetadataRequestTopic: Sendable {
+    public struct MetadataRequestTopic: Sendable, ArrayElement {
         /// Versions 10+.
         public var topicId: TopicID = .zero
         /// Nullable in 10+.
@@ -84,8 +66,7 @@ public struct MetadataRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 9
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version >= 10 {
                 self.topicId = TopicID(try reader.readUUID())
             }
@@ -99,8 +80,7 @@ public struct MetadataRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 9
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version >= 10 {
                 writer.writeUUID(self.topicId.uuid)
             }

@@ -29,32 +29,14 @@ public struct MetadataResponse: KafkaResponse {
         if version >= 3 {
             self.throttleTimeMs = try reader.readInt32()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 10) {
-            var elements: [MetadataResponseBroker] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try MetadataResponseBroker(from: &reader, version: version))
-            }
-            self.brokers = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.brokers = try reader.readArray(elementSizeMin: 10, version: version, flexible: flexible)
         if version >= 2 {
             self.clusterId = try reader.readNullableString(compact: flexible)
         }
         if version >= 1 {
             self.controllerId = NodeID(rawValue: try reader.readInt32())
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 8) {
-            var elements: [MetadataResponseTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try MetadataResponseTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 8, version: version, flexible: flexible)
         if version >= 8 && version <= 10 {
             self.clusterAuthorizedOperations = try reader.readInt32()
         }
@@ -72,20 +54,14 @@ public struct MetadataResponse: KafkaResponse {
         if version >= 3 {
             writer.writeInt32(self.throttleTimeMs)
         }
-        writer.writeCount(self.brokers.count, compact: flexible)
-        for element in self.brokers {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.brokers, version: version, flexible: flexible)
         if version >= 2 {
             writer.writeNullableString(self.clusterId, compact: flexible)
         }
         if version >= 1 {
             writer.writeInt32(self.controllerId.rawValue)
         }
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if version >= 8 && version <= 10 {
             writer.writeInt32(self.clusterAuthorizedOperations)
         }
@@ -97,7 +73,7 @@ public struct MetadataResponse: KafkaResponse {
         }
     }
 
-    public struct MetadataResponseBroker: Sendable {
+    public struct MetadataResponseBroker: Sendable, ArrayElement {
         public var nodeId: NodeID = 0
         public var host: String = ""
         public var port: Int32 = 0
@@ -106,8 +82,7 @@ public struct MetadataResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 9
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.nodeId = NodeID(rawValue: try reader.readInt32())
             self.host = try reader.readString(compact: flexible)
             self.port = try reader.readInt32()
@@ -119,8 +94,7 @@ public struct MetadataResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 9
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.nodeId.rawValue)
             writer.writeString(self.host, compact: flexible)
             writer.writeInt32(self.port)
@@ -133,7 +107,7 @@ public struct MetadataResponse: KafkaResponse {
         }
     }
 
-    public struct MetadataResponseTopic: Sendable {
+    public struct MetadataResponseTopic: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         /// Nullable in 12+.
         public var name: String? = ""
@@ -147,8 +121,7 @@ public struct MetadataResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 9
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             if version >= 12 {
                 self.name = try reader.readNullableString(compact: flexible)
@@ -161,16 +134,7 @@ public struct MetadataResponse: KafkaResponse {
             if version >= 1 {
                 self.isInternal = try reader.readBoolean()
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 18) {
-                var elements: [MetadataResponsePartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try MetadataResponsePartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 18, version: version, flexible: flexible)
             if version >= 8 {
                 self.topicAuthorizedOperations = try reader.readInt32()
             }
@@ -179,8 +143,7 @@ public struct MetadataResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 9
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             if version >= 12 {
                 writer.writeNullableString(self.name, compact: flexible)
@@ -193,10 +156,7 @@ public struct MetadataResponse: KafkaResponse {
             if version >= 1 {
                 writer.writeBoolean(self.isInternal)
             }
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if version >= 8 {
                 writer.writeInt32(self.topicAuthorizedOperations)
             }
@@ -206,7 +166,7 @@ public struct MetadataResponse: KafkaResponse {
         }
     }
 
-    public struct MetadataResponsePartition: Sendable {
+    public struct MetadataResponsePartition: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         public var partitionIndex: PartitionIndex = 0
         public var leaderId: NodeID = 0
@@ -219,72 +179,34 @@ public struct MetadataResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 9
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             if version >= 7 {
                 self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.replicaNodes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [NodeID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(NodeID(rawValue: try reader.readInt32()))
-                }
-                self.isrNodes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.replicaNodes = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
+            self.isrNodes = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if version >= 5 {
-                if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.offlineReplicas = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.offlineReplicas = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             }
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 9
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt32(self.leaderId.rawValue)
             if version >= 7 {
                 writer.writeInt32(self.leaderEpoch.rawValue)
             }
-            writer.writeCount(self.replicaNodes.count, compact: flexible)
-            for element in self.replicaNodes {
-                writer.writeInt32(element.rawValue)
-            }
-            writer.writeCount(self.isrNodes.count, compact: flexible)
-            for element in self.isrNodes {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.replicaNodes, version: version, flexible: flexible)
+            writer.writeArray(self.isrNodes, version: version, flexible: flexible)
             if version >= 5 {
-                writer.writeCount(self.offlineReplicas.count, compact: flexible)
-                for element in self.offlineReplicas {
-                    writer.writeInt32(element.rawValue)
-                }
+                writer.writeArray(self.offlineReplicas, version: version, flexible: flexible)
             }
             if flexible {
                 writer.writeUnsignedVarint(0)

@@ -40,16 +40,7 @@ public struct OffsetCommitRequest: KafkaRequest, Equatable {
         if version >= 2 && version <= 4 {
             self.retentionTimeMs = try reader.readInt64()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [OffsetCommitRequestTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try OffsetCommitRequestTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -69,16 +60,13 @@ public struct OffsetCommitRequest: KafkaRequest, Equatable {
         if version >= 2 && version <= 4 {
             writer.writeInt64(self.retentionTimeMs)
         }
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct OffsetCommitRequestTopic: Sendable, Equatable {
+    public struct OffsetCommitRequestTopic: Sendable, ArrayElement, Equatable {
         /// Versions 0-9.
         public var name: String = ""
         /// Versions 10+.
@@ -87,8 +75,7 @@ public struct OffsetCommitRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 8
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 9 {
                 self.name = try reader.readString(compact: flexible)
                 reader.weighElements(by: self.name)
@@ -96,40 +83,27 @@ public struct OffsetCommitRequest: KafkaRequest, Equatable {
             if version >= 10 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 14) {
-                var elements: [OffsetCommitRequestPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetCommitRequestPartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 14, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 8
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 9 {
                 writer.writeString(self.name, compact: flexible)
             }
             if version >= 10 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct OffsetCommitRequestPartition: Sendable, Equatable {
+    public struct OffsetCommitRequestPartition: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var committedOffset: Offset = 0
         /// Versions 6+.
@@ -140,8 +114,7 @@ public struct OffsetCommitRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 8
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.committedOffset = Offset(rawValue: try reader.readInt64())
             if version >= 6 {
@@ -156,8 +129,7 @@ public struct OffsetCommitRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 8
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt64(self.committedOffset.rawValue)
             if version >= 6 {

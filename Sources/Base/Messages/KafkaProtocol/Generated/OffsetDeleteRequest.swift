@@ -20,67 +20,43 @@ public struct OffsetDeleteRequest: KafkaRequest, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readString(compact: false)
         reader.weighElements(by: self.groupId)
-        if let count = try reader.readArrayCount(compact: false, elementSizeMin: 6) {
-            var elements: [OffsetDeleteRequestTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try OffsetDeleteRequestTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 6, version: version, flexible: false)
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeString(self.groupId, compact: false)
-        writer.writeCount(self.topics.count, compact: false)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: false)
     }
 
-    public struct OffsetDeleteRequestTopic: Sendable, Equatable {
+    public struct OffsetDeleteRequestTopic: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitions: [OffsetDeleteRequestPartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: false)
             reader.weighElements(by: self.name)
-            if let count = try reader.readArrayCount(compact: false, elementSizeMin: 4) {
-                var elements: [OffsetDeleteRequestPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetDeleteRequestPartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: false)
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: false)
-            writer.writeCount(self.partitions.count, compact: false)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: false)
         }
     }
 
-    public struct OffsetDeleteRequestPartition: Sendable, Equatable {
+    public struct OffsetDeleteRequestPartition: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
         }
     }

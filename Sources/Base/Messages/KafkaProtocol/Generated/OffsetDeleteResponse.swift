@@ -18,69 +18,45 @@ public struct OffsetDeleteResponse: KafkaResponse, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: false, elementSizeMin: 6) {
-            var elements: [OffsetDeleteResponseTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try OffsetDeleteResponseTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 6, version: version, flexible: false)
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt16(self.errorCode.rawValue)
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.topics.count, compact: false)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: false)
     }
 
-    public struct OffsetDeleteResponseTopic: Sendable, Equatable {
+    public struct OffsetDeleteResponseTopic: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitions: [OffsetDeleteResponsePartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: false)
-            if let count = try reader.readArrayCount(compact: false, elementSizeMin: 6) {
-                var elements: [OffsetDeleteResponsePartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetDeleteResponsePartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 6, version: version, flexible: false)
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: false)
-            writer.writeCount(self.partitions.count, compact: false)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: false)
         }
     }
 
-    public struct OffsetDeleteResponsePartition: Sendable, Equatable {
+    public struct OffsetDeleteResponsePartition: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
         }

@@ -28,30 +28,10 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
         if version <= 7 {
             self.groupId = try reader.readString(compact: flexible)
             reader.weighElements(by: self.groupId)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [OffsetFetchRequestTopic] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetFetchRequestTopic(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else if version >= 2 {
-                self.topics = nil
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: flexible, nullable: version >= 2)
         }
         if version >= 8 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [OffsetFetchRequestGroup] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetFetchRequestGroup(from: &reader, version: version))
-                }
-                self.groups = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.groups = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         }
         if version >= 7 {
             self.requireStable = try reader.readBoolean()
@@ -66,20 +46,10 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
         let flexible = version >= 6
         if version <= 7 {
             writer.writeString(self.groupId, compact: flexible)
-            if let elements = self.topics {
-                writer.writeCount(elements.count, compact: flexible)
-                for element in elements {
-                    element.encode(into: &writer, version: version)
-                }
-            } else {
-                writer.writeCount(version >= 2 ? -1 : 0, compact: flexible)
-            }
+            writer.writeNullableArray(self.topics, version: version, flexible: flexible, nullable: version >= 2)
         }
         if version >= 8 {
-            writer.writeCount(self.groups.count, compact: flexible)
-            for element in self.groups {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.groups, version: version, flexible: flexible)
         }
         if version >= 7 {
             writer.writeBoolean(self.requireStable)
@@ -89,45 +59,31 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct OffsetFetchRequestTopic: Sendable, Equatable {
+    public struct OffsetFetchRequestTopic: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitionIndexes: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 6
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             reader.weighElements(by: self.name)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitionIndexes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitionIndexes = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 6
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.partitionIndexes.count, compact: flexible)
-            for element in self.partitionIndexes {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitionIndexes, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct OffsetFetchRequestGroup: Sendable, Equatable {
+    public struct OffsetFetchRequestGroup: Sendable, ArrayElement, Equatable {
         public var groupId: String = ""
         /// Versions 9+.
         public var memberId: String? = nil
@@ -137,7 +93,7 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.groupId = try reader.readString(compact: true)
             reader.weighElements(by: self.groupId)
             if version >= 9 {
@@ -145,38 +101,22 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
                 reader.weighElements(by: self.memberId)
                 self.memberEpoch = try reader.readInt32()
             }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [OffsetFetchRequestTopics] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetFetchRequestTopics(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                self.topics = nil
-            }
+            self.topics = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.groupId, compact: true)
             if version >= 9 {
                 writer.writeNullableString(self.memberId, compact: true)
                 writer.writeInt32(self.memberEpoch)
             }
-            if let elements = self.topics {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    element.encode(into: &writer, version: version)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.topics, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct OffsetFetchRequestTopics: Sendable, Equatable {
+    public struct OffsetFetchRequestTopics: Sendable, ArrayElement, Equatable {
         /// Versions 8-9.
         public var name: String = ""
         /// Versions 10+.
@@ -185,7 +125,7 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 9 {
                 self.name = try reader.readString(compact: true)
                 reader.weighElements(by: self.name)
@@ -193,30 +133,18 @@ public struct OffsetFetchRequest: KafkaRequest, Equatable {
             if version >= 10 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitionIndexes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitionIndexes = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 9 {
                 writer.writeString(self.name, compact: true)
             }
             if version >= 10 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitionIndexes.count, compact: true)
-            for element in self.partitionIndexes {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitionIndexes, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -26,31 +26,13 @@ public struct OffsetFetchResponse: KafkaResponse, Equatable {
             self.throttleTimeMs = try reader.readInt32()
         }
         if version <= 7 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [OffsetFetchResponseTopic] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetFetchResponseTopic(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         }
         if version >= 2 && version <= 7 {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         }
         if version >= 8 {
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 5) {
-                var elements: [OffsetFetchResponseGroup] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetFetchResponseGroup(from: &reader, version: version))
-                }
-                self.groups = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.groups = try reader.readArray(elementSizeMin: 5, version: version, flexible: flexible)
         }
         if flexible {
             try reader.skipTaggedFields()
@@ -64,63 +46,43 @@ public struct OffsetFetchResponse: KafkaResponse, Equatable {
             writer.writeInt32(self.throttleTimeMs)
         }
         if version <= 7 {
-            writer.writeCount(self.topics.count, compact: flexible)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: flexible)
         }
         if version >= 2 && version <= 7 {
             writer.writeInt16(self.errorCode.rawValue)
         }
         if version >= 8 {
-            writer.writeCount(self.groups.count, compact: flexible)
-            for element in self.groups {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.groups, version: version, flexible: flexible)
         }
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct OffsetFetchResponseTopic: Sendable, Equatable {
+    public struct OffsetFetchResponseTopic: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitions: [OffsetFetchResponsePartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 6
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 16) {
-                var elements: [OffsetFetchResponsePartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetFetchResponsePartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 16, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 6
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct OffsetFetchResponsePartition: Sendable, Equatable {
+    public struct OffsetFetchResponsePartition: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var committedOffset: Offset = 0
         /// Versions 5-7.
@@ -130,8 +92,7 @@ public struct OffsetFetchResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 6
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.committedOffset = Offset(rawValue: try reader.readInt64())
             if version >= 5 {
@@ -144,8 +105,7 @@ public struct OffsetFetchResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 6
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt64(self.committedOffset.rawValue)
             if version >= 5 {
@@ -159,41 +119,29 @@ public struct OffsetFetchResponse: KafkaResponse, Equatable {
         }
     }
 
-    public struct OffsetFetchResponseGroup: Sendable, Equatable {
+    public struct OffsetFetchResponseGroup: Sendable, ArrayElement, Equatable {
         public var groupId: String = ""
         public var topics: [OffsetFetchResponseTopics] = []
         public var errorCode: ErrorCode = .noError
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.groupId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [OffsetFetchResponseTopics] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetFetchResponseTopics(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.groupId, compact: true)
-            writer.writeCount(self.topics.count, compact: true)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: true)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct OffsetFetchResponseTopics: Sendable, Equatable {
+    public struct OffsetFetchResponseTopics: Sendable, ArrayElement, Equatable {
         /// Versions 8-9.
         public var name: String = ""
         /// Versions 10+.
@@ -202,42 +150,30 @@ public struct OffsetFetchResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 9 {
                 self.name = try reader.readString(compact: true)
             }
             if version >= 10 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 20) {
-                var elements: [OffsetFetchResponsePartitions] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetFetchResponsePartitions(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 20, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 9 {
                 writer.writeString(self.name, compact: true)
             }
             if version >= 10 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct OffsetFetchResponsePartitions: Sendable, Equatable {
+    public struct OffsetFetchResponsePartitions: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var committedOffset: Offset = 0
         public var committedLeaderEpoch: LeaderEpoch = -1
@@ -246,7 +182,7 @@ public struct OffsetFetchResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.committedOffset = Offset(rawValue: try reader.readInt64())
             self.committedLeaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
@@ -255,7 +191,7 @@ public struct OffsetFetchResponse: KafkaResponse, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt64(self.committedOffset.rawValue)
             writer.writeInt32(self.committedLeaderEpoch.rawValue)

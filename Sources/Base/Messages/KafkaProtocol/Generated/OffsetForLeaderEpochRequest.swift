@@ -23,16 +23,7 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
         if version >= 3 {
             self.replicaId = NodeID(rawValue: try reader.readInt32())
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [OffsetForLeaderTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try OffsetForLeaderTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -44,54 +35,37 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
         if version >= 3 {
             writer.writeInt32(self.replicaId.rawValue)
         }
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct OffsetForLeaderTopic: Sendable {
+    public struct OffsetForLeaderTopic: Sendable, ArrayElement {
         public var topic: String = ""
         public var partitions: [OffsetForLeaderPartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topic = try reader.readString(compact: flexible)
             reader.weighElements(by: self.topic)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 8) {
-                var elements: [OffsetForLeaderPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try OffsetForLeaderPartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 8, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topic, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct OffsetForLeaderPartition: Sendable {
+    public struct OffsetForLeaderPartition: Sendable, ArrayElement {
         public var partition: PartitionIndex = 0
         /// Versions 2+.
         public var currentLeaderEpoch: LeaderEpoch = -1
@@ -99,8 +73,7 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             if version >= 2 {
                 self.currentLeaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
@@ -111,8 +84,7 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partition.rawValue)
             if version >= 2 {
                 writer.writeInt32(self.currentLeaderEpoch.rawValue)

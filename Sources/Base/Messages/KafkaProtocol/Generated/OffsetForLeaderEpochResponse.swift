@@ -20,16 +20,7 @@ public struct OffsetForLeaderEpochResponse: KafkaResponse {
         if version >= 2 {
             self.throttleTimeMs = try reader.readInt32()
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [OffsetForLeaderTopicResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try OffsetForLeaderTopicResult(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -41,53 +32,36 @@ public struct OffsetForLeaderEpochResponse: KafkaResponse {
         if version >= 2 {
             writer.writeInt32(self.throttleTimeMs)
         }
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct OffsetForLeaderTopicResult: Sendable {
+    public struct OffsetForLeaderTopicResult: Sendable, ArrayElement {
         public var topic: String = ""
         public var partitions: [EpochEndOffset] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topic = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 14) {
-                var elements: [EpochEndOffset] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try EpochEndOffset(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 14, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topic, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct EpochEndOffset: Sendable {
+    public struct EpochEndOffset: Sendable, ArrayElement {
         public var errorCode: ErrorCode = .noError
         public var partition: PartitionIndex = 0
         /// Versions 1+.
@@ -96,8 +70,7 @@ public struct OffsetForLeaderEpochResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             if version >= 1 {
@@ -109,8 +82,7 @@ public struct OffsetForLeaderEpochResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeInt32(self.partition.rawValue)
             if version >= 1 {

@@ -28,16 +28,7 @@ public struct ProduceRequest: KafkaRequest {
         }
         self.acks = try reader.readInt16()
         self.timeoutMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [TopicProduceData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicProduceData(from: &reader, version: version))
-            }
-            self.topicData = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topicData = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -51,16 +42,13 @@ public struct ProduceRequest: KafkaRequest {
         }
         writer.writeInt16(self.acks)
         writer.writeInt32(self.timeoutMs)
-        writer.writeCount(self.topicData.count, compact: flexible)
-        for element in self.topicData {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topicData, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicProduceData: Sendable {
+    public struct TopicProduceData: Sendable, ArrayElement {
         /// Versions 0-12.
         public var name: String = ""
         /// Versions 13+.
@@ -69,8 +57,7 @@ public struct ProduceRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 9
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 12 {
                 self.name = try reader.readString(compact: flexible)
                 reader.weighElements(by: self.name)
@@ -78,47 +65,33 @@ public struct ProduceRequest: KafkaRequest {
             if version >= 13 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-                var elements: [PartitionProduceData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionProduceData(from: &reader, version: version))
-                }
-                self.partitionData = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitionData = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 9
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 12 {
                 writer.writeString(self.name, compact: flexible)
             }
             if version >= 13 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitionData.count, compact: flexible)
-            for element in self.partitionData {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitionData, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct PartitionProduceData: Sendable {
+    public struct PartitionProduceData: Sendable, ArrayElement {
         public var index: PartitionIndex = 0
         public var records: RecordsPayload = .null
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 9
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.index = PartitionIndex(rawValue: try reader.readInt32())
             self.records = try reader.readRecords(compact: flexible)
             if flexible {
@@ -126,8 +99,7 @@ public struct ProduceRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 9
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.index.rawValue)
             writer.writeRecords(self.records, compact: flexible)
             if flexible {

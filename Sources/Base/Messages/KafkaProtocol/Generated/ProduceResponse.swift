@@ -19,16 +19,7 @@ public struct ProduceResponse: KafkaResponse {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 9
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [TopicProduceResponse] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicProduceResponse(from: &reader, version: version))
-            }
-            self.responses = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.responses = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if version >= 1 {
             self.throttleTimeMs = try reader.readInt32()
         }
@@ -37,16 +28,7 @@ public struct ProduceResponse: KafkaResponse {
             while let tag = try reader.nextTaggedField(&tagged) {
                 switch tag {
                 case 0 where version >= 10:
-                    if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 11) {
-                        var elements: [NodeEndpoint] = []
-                        elements.reserveCapacity(count)
-                        for _ in 0..<count {
-                            elements.append(try NodeEndpoint(from: &reader, version: version))
-                        }
-                        self.nodeEndpoints = elements
-                    } else {
-                        throw reader.failure(.unexpectedNull)
-                    }
+                    self.nodeEndpoints = try reader.readArray(elementSizeMin: 11, version: version, flexible: flexible)
                 default:
                     try reader.skipTaggedField(tagged)
                 }
@@ -57,10 +39,7 @@ public struct ProduceResponse: KafkaResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 9
-        writer.writeCount(self.responses.count, compact: flexible)
-        for element in self.responses {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.responses, version: version, flexible: flexible)
         if version >= 1 {
             writer.writeInt32(self.throttleTimeMs)
         }
@@ -70,16 +49,13 @@ public struct ProduceResponse: KafkaResponse {
             writer.writeUnsignedVarint(taggedFieldCount)
             if version >= 10 && !self.nodeEndpoints.isEmpty {
                 let start = writer.beginTaggedField(0)
-                writer.writeCount(self.nodeEndpoints.count, compact: flexible)
-                for element in self.nodeEndpoints {
-                    element.encode(into: &writer, version: version)
-                }
+                writer.writeArray(self.nodeEndpoints, version: version, flexible: flexible)
                 writer.endTaggedField(from: start)
             }
         }
     }
 
-    public struct TopicProduceResponse: Sendable {
+    public struct TopicProduceResponse: Sendable, ArrayElement {
         /// Versions 0-12.
         public var name: String = ""
         /// Versions 13+.
@@ -88,48 +64,34 @@ public struct ProduceResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 9
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 12 {
                 self.name = try reader.readString(compact: flexible)
             }
             if version >= 13 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 14) {
-                var elements: [PartitionProduceResponse] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionProduceResponse(from: &reader, version: version))
-                }
-                self.partitionResponses = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitionResponses = try reader.readArray(elementSizeMin: 14, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 9
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 12 {
                 writer.writeString(self.name, compact: flexible)
             }
             if version >= 13 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitionResponses.count, compact: flexible)
-            for element in self.partitionResponses {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitionResponses, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct PartitionProduceResponse: Sendable {
+    public struct PartitionProduceResponse: Sendable, ArrayElement {
         public var index: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var baseOffset: Offset = 0
@@ -146,8 +108,7 @@ public struct ProduceResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 9
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.index = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.baseOffset = Offset(rawValue: try reader.readInt64())
@@ -158,16 +119,7 @@ public struct ProduceResponse: KafkaResponse {
                 self.logStartOffset = Offset(rawValue: try reader.readInt64())
             }
             if version >= 8 {
-                if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-                    var elements: [BatchIndexAndErrorMessage] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try BatchIndexAndErrorMessage(from: &reader, version: version))
-                    }
-                    self.recordErrors = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.recordErrors = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
                 self.errorMessage = try reader.readNullableString(compact: flexible)
             }
             if flexible {
@@ -175,7 +127,7 @@ public struct ProduceResponse: KafkaResponse {
                 while let tag = try reader.nextTaggedField(&tagged) {
                     switch tag {
                     case 0 where version >= 10:
-                        self.currentLeader = try LeaderIdAndEpoch(from: &reader, version: version)
+                        self.currentLeader = try LeaderIdAndEpoch(from: &reader, version: version, flexible: flexible)
                     default:
                         try reader.skipTaggedField(tagged)
                     }
@@ -183,8 +135,7 @@ public struct ProduceResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 9
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.index.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeInt64(self.baseOffset.rawValue)
@@ -195,10 +146,7 @@ public struct ProduceResponse: KafkaResponse {
                 writer.writeInt64(self.logStartOffset.rawValue)
             }
             if version >= 8 {
-                writer.writeCount(self.recordErrors.count, compact: flexible)
-                for element in self.recordErrors {
-                    element.encode(into: &writer, version: version)
-                }
+                writer.writeArray(self.recordErrors, version: version, flexible: flexible)
                 writer.writeNullableText(self.errorMessage, compact: flexible)
             }
             if flexible {
@@ -207,21 +155,20 @@ public struct ProduceResponse: KafkaResponse {
                 writer.writeUnsignedVarint(taggedFieldCount)
                 if version >= 10 && self.currentLeader != LeaderIdAndEpoch() {
                     let start = writer.beginTaggedField(0)
-                    self.currentLeader.encode(into: &writer, version: version)
+                    self.currentLeader.encode(into: &writer, version: version, flexible: flexible)
                     writer.endTaggedField(from: start)
                 }
             }
         }
     }
 
-    public struct BatchIndexAndErrorMessage: Sendable {
+    public struct BatchIndexAndErrorMessage: Sendable, ArrayElement {
         public var batchIndex: Int32 = 0
         public var batchIndexErrorMessage: String? = nil
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 9
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.batchIndex = try reader.readInt32()
             self.batchIndexErrorMessage = try reader.readNullableString(compact: flexible)
             if flexible {
@@ -229,8 +176,7 @@ public struct ProduceResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 9
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.batchIndex)
             writer.writeNullableText(self.batchIndexErrorMessage, compact: flexible)
             if flexible {
@@ -245,20 +191,20 @@ public struct ProduceResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.leaderId.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct NodeEndpoint: Sendable {
+    public struct NodeEndpoint: Sendable, ArrayElement {
         public var nodeId: NodeID = 0
         public var host: String = ""
         public var port: Int32 = 0
@@ -266,7 +212,7 @@ public struct ProduceResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.nodeId = NodeID(rawValue: try reader.readInt32())
             self.host = try reader.readString(compact: true)
             self.port = try reader.readInt32()
@@ -274,7 +220,7 @@ public struct ProduceResponse: KafkaResponse {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.nodeId.rawValue)
             writer.writeString(self.host, compact: true)
             writer.writeInt32(self.port)

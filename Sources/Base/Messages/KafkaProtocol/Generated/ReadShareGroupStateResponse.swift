@@ -14,60 +14,36 @@ public struct ReadShareGroupStateResponse: KafkaResponse {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [ReadStateResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ReadStateResult(from: &reader, version: version))
-            }
-            self.results = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.results = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.results.count, compact: true)
-        for element in self.results {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.results, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct ReadStateResult: Sendable {
+    public struct ReadStateResult: Sendable, ArrayElement {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionResult] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 21) {
-                var elements: [PartitionResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionResult(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 21, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionResult: Sendable {
+    public struct PartitionResult: Sendable, ArrayElement {
         public var partition: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = nil
@@ -77,40 +53,28 @@ public struct ReadShareGroupStateResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: true)
             self.stateEpoch = try reader.readInt32()
             self.startOffset = Offset(rawValue: try reader.readInt64())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 20) {
-                var elements: [StateBatch] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try StateBatch(from: &reader, version: version))
-                }
-                self.stateBatches = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.stateBatches = try reader.readArray(elementSizeMin: 20, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partition.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: true)
             writer.writeInt32(self.stateEpoch)
             writer.writeInt64(self.startOffset.rawValue)
-            writer.writeCount(self.stateBatches.count, compact: true)
-            for element in self.stateBatches {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.stateBatches, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct StateBatch: Sendable {
+    public struct StateBatch: Sendable, ArrayElement {
         public var firstOffset: Offset = 0
         public var lastOffset: Offset = 0
         public var deliveryState: Int8 = 0
@@ -118,7 +82,7 @@ public struct ReadShareGroupStateResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.firstOffset = Offset(rawValue: try reader.readInt64())
             self.lastOffset = Offset(rawValue: try reader.readInt64())
             self.deliveryState = try reader.readInt8()
@@ -126,7 +90,7 @@ public struct ReadShareGroupStateResponse: KafkaResponse {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.firstOffset.rawValue)
             writer.writeInt64(self.lastOffset.rawValue)
             writer.writeInt8(self.deliveryState)

@@ -16,24 +16,12 @@ public struct SaslHandshakeResponse: KafkaResponse {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
-        if let count = try reader.readArrayCount(compact: false, elementSizeMin: 2) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: false))
-            }
-            self.mechanisms = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.mechanisms = try reader.readArray(elementSizeMin: 2, version: version, flexible: false)
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt16(self.errorCode.rawValue)
-        writer.writeCount(self.mechanisms.count, compact: false)
-        for element in self.mechanisms {
-            writer.writeString(element, compact: false)
-        }
+        writer.writeArray(self.mechanisms, version: version, flexible: false)
     }
 }

@@ -30,16 +30,7 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
         if version >= 2 {
             self.isRenewAck = try reader.readBoolean()
         }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [AcknowledgeTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try AcknowledgeTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -51,105 +42,66 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
         if version >= 2 {
             writer.writeBoolean(self.isRenewAck)
         }
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct AcknowledgeTopic: Sendable {
+    public struct AcknowledgeTopic: Sendable, ArrayElement {
         public var topicId: TopicID = .zero
         public var partitions: [AcknowledgePartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-                var elements: [AcknowledgePartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AcknowledgePartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AcknowledgePartition: Sendable {
+    public struct AcknowledgePartition: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var acknowledgementBatches: [AcknowledgementBatch] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-                var elements: [AcknowledgementBatch] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AcknowledgementBatch(from: &reader, version: version))
-                }
-                self.acknowledgementBatches = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.acknowledgementBatches = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
-            writer.writeCount(self.acknowledgementBatches.count, compact: true)
-            for element in self.acknowledgementBatches {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.acknowledgementBatches, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AcknowledgementBatch: Sendable {
+    public struct AcknowledgementBatch: Sendable, ArrayElement {
         public var firstOffset: Offset = 0
         public var lastOffset: Offset = 0
         public var acknowledgeTypes: [Int8] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.firstOffset = Offset(rawValue: try reader.readInt64())
             self.lastOffset = Offset(rawValue: try reader.readInt64())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [Int8] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readInt8())
-                }
-                self.acknowledgeTypes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.acknowledgeTypes = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.firstOffset.rawValue)
             writer.writeInt64(self.lastOffset.rawValue)
-            writer.writeCount(self.acknowledgeTypes.count, compact: true)
-            for element in self.acknowledgeTypes {
-                writer.writeInt8(element)
-            }
+            writer.writeArray(self.acknowledgeTypes, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

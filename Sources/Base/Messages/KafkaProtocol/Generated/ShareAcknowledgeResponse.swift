@@ -26,26 +26,8 @@ public struct ShareAcknowledgeResponse: KafkaResponse {
         if version >= 2 {
             self.acquisitionLockTimeoutMs = try reader.readInt32()
         }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [ShareAcknowledgeTopicResponse] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ShareAcknowledgeTopicResponse(from: &reader, version: version))
-            }
-            self.responses = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 11) {
-            var elements: [NodeEndpoint] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try NodeEndpoint(from: &reader, version: version))
-            }
-            self.nodeEndpoints = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.responses = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
+        self.nodeEndpoints = try reader.readArray(elementSizeMin: 11, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -57,49 +39,31 @@ public struct ShareAcknowledgeResponse: KafkaResponse {
         if version >= 2 {
             writer.writeInt32(self.acquisitionLockTimeoutMs)
         }
-        writer.writeCount(self.responses.count, compact: true)
-        for element in self.responses {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.nodeEndpoints.count, compact: true)
-        for element in self.nodeEndpoints {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.responses, version: version, flexible: true)
+        writer.writeArray(self.nodeEndpoints, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct ShareAcknowledgeTopicResponse: Sendable {
+    public struct ShareAcknowledgeTopicResponse: Sendable, ArrayElement {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 17) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 17, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionData: Sendable {
+    public struct PartitionData: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = nil
@@ -107,19 +71,19 @@ public struct ShareAcknowledgeResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: true)
-            self.currentLeader = try LeaderIdAndEpoch(from: &reader, version: version)
+            self.currentLeader = try LeaderIdAndEpoch(from: &reader, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: true)
-            self.currentLeader.encode(into: &writer, version: version)
+            self.currentLeader.encode(into: &writer, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
@@ -130,20 +94,20 @@ public struct ShareAcknowledgeResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.leaderId.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct NodeEndpoint: Sendable {
+    public struct NodeEndpoint: Sendable, ArrayElement {
         public var nodeId: NodeID = 0
         public var host: String = ""
         public var port: Int32 = 0
@@ -151,7 +115,7 @@ public struct ShareAcknowledgeResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.nodeId = NodeID(rawValue: try reader.readInt32())
             self.host = try reader.readString(compact: true)
             self.port = try reader.readInt32()
@@ -159,7 +123,7 @@ public struct ShareAcknowledgeResponse: KafkaResponse {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.nodeId.rawValue)
             writer.writeString(self.host, compact: true)
             writer.writeInt32(self.port)

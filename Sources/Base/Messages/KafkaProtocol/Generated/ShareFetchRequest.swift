@@ -44,26 +44,8 @@ public struct ShareFetchRequest: KafkaRequest {
             self.shareAcquireMode = try reader.readInt8()
             self.isRenewAck = try reader.readBoolean()
         }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [FetchTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try FetchTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [ForgottenTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ForgottenTopic(from: &reader, version: version))
-            }
-            self.forgottenTopicsData = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
+        self.forgottenTopicsData = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -81,140 +63,86 @@ public struct ShareFetchRequest: KafkaRequest {
             writer.writeInt8(self.shareAcquireMode)
             writer.writeBoolean(self.isRenewAck)
         }
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.forgottenTopicsData.count, compact: true)
-        for element in self.forgottenTopicsData {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
+        writer.writeArray(self.forgottenTopicsData, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct FetchTopic: Sendable {
+    public struct FetchTopic: Sendable, ArrayElement {
         public var topicId: TopicID = .zero
         public var partitions: [FetchPartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-                var elements: [FetchPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try FetchPartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct FetchPartition: Sendable {
+    public struct FetchPartition: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var acknowledgementBatches: [AcknowledgementBatch] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-                var elements: [AcknowledgementBatch] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AcknowledgementBatch(from: &reader, version: version))
-                }
-                self.acknowledgementBatches = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.acknowledgementBatches = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
-            writer.writeCount(self.acknowledgementBatches.count, compact: true)
-            for element in self.acknowledgementBatches {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.acknowledgementBatches, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AcknowledgementBatch: Sendable {
+    public struct AcknowledgementBatch: Sendable, ArrayElement {
         public var firstOffset: Offset = 0
         public var lastOffset: Offset = 0
         public var acknowledgeTypes: [Int8] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.firstOffset = Offset(rawValue: try reader.readInt64())
             self.lastOffset = Offset(rawValue: try reader.readInt64())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [Int8] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readInt8())
-                }
-                self.acknowledgeTypes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.acknowledgeTypes = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.firstOffset.rawValue)
             writer.writeInt64(self.lastOffset.rawValue)
-            writer.writeCount(self.acknowledgeTypes.count, compact: true)
-            for element in self.acknowledgeTypes {
-                writer.writeInt8(element)
-            }
+            writer.writeArray(self.acknowledgeTypes, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct ForgottenTopic: Sendable {
+    public struct ForgottenTopic: Sendable, ArrayElement {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

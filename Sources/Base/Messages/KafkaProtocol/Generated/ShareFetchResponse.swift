@@ -23,26 +23,8 @@ public struct ShareFetchResponse: KafkaResponse {
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         self.errorMessage = try reader.readNullableString(compact: true)
         self.acquisitionLockTimeoutMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [ShareFetchableTopicResponse] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ShareFetchableTopicResponse(from: &reader, version: version))
-            }
-            self.responses = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 11) {
-            var elements: [NodeEndpoint] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try NodeEndpoint(from: &reader, version: version))
-            }
-            self.nodeEndpoints = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.responses = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
+        self.nodeEndpoints = try reader.readArray(elementSizeMin: 11, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -52,49 +34,31 @@ public struct ShareFetchResponse: KafkaResponse {
         writer.writeInt16(self.errorCode.rawValue)
         writer.writeNullableText(self.errorMessage, compact: true)
         writer.writeInt32(self.acquisitionLockTimeoutMs)
-        writer.writeCount(self.responses.count, compact: true)
-        for element in self.responses {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.nodeEndpoints.count, compact: true)
-        for element in self.nodeEndpoints {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.responses, version: version, flexible: true)
+        writer.writeArray(self.nodeEndpoints, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct ShareFetchableTopicResponse: Sendable {
+    public struct ShareFetchableTopicResponse: Sendable, ArrayElement {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 22) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 22, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionData: Sendable {
+    public struct PartitionData: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = nil
@@ -106,39 +70,27 @@ public struct ShareFetchResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: true)
             self.acknowledgeErrorCode = ErrorCode(rawValue: try reader.readInt16())
             self.acknowledgeErrorMessage = try reader.readNullableString(compact: true)
-            self.currentLeader = try LeaderIdAndEpoch(from: &reader, version: version)
+            self.currentLeader = try LeaderIdAndEpoch(from: &reader, version: version, flexible: true)
             self.records = .bytes(try reader.readBytes(compact: true))
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 19) {
-                var elements: [AcquiredRecords] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try AcquiredRecords(from: &reader, version: version))
-                }
-                self.acquiredRecords = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.acquiredRecords = try reader.readArray(elementSizeMin: 19, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: true)
             writer.writeInt16(self.acknowledgeErrorCode.rawValue)
             writer.writeNullableText(self.acknowledgeErrorMessage, compact: true)
-            self.currentLeader.encode(into: &writer, version: version)
+            self.currentLeader.encode(into: &writer, version: version, flexible: true)
             writer.writeRecords(self.records, compact: true, nullable: false)
-            writer.writeCount(self.acquiredRecords.count, compact: true)
-            for element in self.acquiredRecords {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.acquiredRecords, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
@@ -149,34 +101,34 @@ public struct ShareFetchResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.leaderId.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct AcquiredRecords: Sendable {
+    public struct AcquiredRecords: Sendable, ArrayElement {
         public var firstOffset: Offset = 0
         public var lastOffset: Offset = 0
         public var deliveryCount: Int16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.firstOffset = Offset(rawValue: try reader.readInt64())
             self.lastOffset = Offset(rawValue: try reader.readInt64())
             self.deliveryCount = try reader.readInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.firstOffset.rawValue)
             writer.writeInt64(self.lastOffset.rawValue)
             writer.writeInt16(self.deliveryCount)
@@ -184,7 +136,7 @@ public struct ShareFetchResponse: KafkaResponse {
         }
     }
 
-    public struct NodeEndpoint: Sendable {
+    public struct NodeEndpoint: Sendable, ArrayElement {
         public var nodeId: NodeID = 0
         public var host: String = ""
         public var port: Int32 = 0
@@ -192,7 +144,7 @@ public struct ShareFetchResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.nodeId = NodeID(rawValue: try reader.readInt32())
             self.host = try reader.readString(compact: true)
             self.port = try reader.readInt32()
@@ -200,7 +152,7 @@ public struct ShareFetchResponse: KafkaResponse {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.nodeId.rawValue)
             writer.writeString(self.host, compact: true)
             writer.writeInt32(self.port)

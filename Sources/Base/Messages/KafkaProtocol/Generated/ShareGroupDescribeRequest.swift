@@ -17,26 +17,14 @@ public struct ShareGroupDescribeRequest: KafkaRequest {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.groupIds = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.groupIds = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
         self.includeAuthorizedOperations = try reader.readBoolean()
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.groupIds.count, compact: true)
-        for element in self.groupIds {
-            writer.writeString(element, compact: true)
-        }
+        writer.writeArray(self.groupIds, version: version, flexible: true)
         writer.writeBoolean(self.includeAuthorizedOperations)
         writer.writeUnsignedVarint(0)
     }

@@ -16,30 +16,18 @@ public struct ShareGroupDescribeResponse: KafkaResponse, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 20) {
-            var elements: [DescribedGroup] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribedGroup(from: &reader, version: version))
-            }
-            self.groups = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.groups = try reader.readArray(elementSizeMin: 20, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.groups.count, compact: true)
-        for element in self.groups {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.groups, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DescribedGroup: Sendable, Equatable {
+    public struct DescribedGroup: Sendable, ArrayElement, Equatable {
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = nil
         public var groupId: String = ""
@@ -52,7 +40,7 @@ public struct ShareGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: true)
             self.groupId = try reader.readString(compact: true)
@@ -60,21 +48,12 @@ public struct ShareGroupDescribeResponse: KafkaResponse, Equatable {
             self.groupEpoch = try reader.readInt32()
             self.assignmentEpoch = try reader.readInt32()
             self.assignorName = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 12) {
-                var elements: [Member] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try Member(from: &reader, version: version))
-                }
-                self.members = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.members = try reader.readArray(elementSizeMin: 12, version: version, flexible: true)
             self.authorizedOperations = try reader.readInt32()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: true)
             writer.writeString(self.groupId, compact: true)
@@ -82,16 +61,13 @@ public struct ShareGroupDescribeResponse: KafkaResponse, Equatable {
             writer.writeInt32(self.groupEpoch)
             writer.writeInt32(self.assignmentEpoch)
             writer.writeString(self.assignorName, compact: true)
-            writer.writeCount(self.members.count, compact: true)
-            for element in self.members {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.members, version: version, flexible: true)
             writer.writeInt32(self.authorizedOperations)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct Member: Sendable, Equatable {
+    public struct Member: Sendable, ArrayElement, Equatable {
         public var memberId: String = ""
         public var rackId: String? = nil
         public var memberEpoch: Int32 = 0
@@ -102,71 +78,47 @@ public struct ShareGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.memberId = try reader.readString(compact: true)
             self.rackId = try reader.readNullableString(compact: true)
             self.memberEpoch = try reader.readInt32()
             self.clientId = try reader.readString(compact: true)
             self.clientHost = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.subscribedTopicNames = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            self.assignment = try Assignment(from: &reader, version: version)
+            self.subscribedTopicNames = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.assignment = try Assignment(from: &reader, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.memberId, compact: true)
             writer.writeNullableString(self.rackId, compact: true)
             writer.writeInt32(self.memberEpoch)
             writer.writeString(self.clientId, compact: true)
             writer.writeString(self.clientHost, compact: true)
-            writer.writeCount(self.subscribedTopicNames.count, compact: true)
-            for element in self.subscribedTopicNames {
-                writer.writeString(element, compact: true)
-            }
-            self.assignment.encode(into: &writer, version: version)
+            writer.writeArray(self.subscribedTopicNames, version: version, flexible: true)
+            self.assignment.encode(into: &writer, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicPartitions: Sendable, Equatable {
+    public struct TopicPartitions: Sendable, ArrayElement, Equatable {
         public var topicId: TopicID = .zero
         public var topicName: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
             self.topicName = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
             writer.writeString(self.topicName, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
@@ -176,25 +128,13 @@ public struct ShareGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 19) {
-                var elements: [TopicPartitions] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicPartitions(from: &reader, version: version))
-                }
-                self.topicPartitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.topicPartitions = try reader.readArray(elementSizeMin: 19, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            writer.writeCount(self.topicPartitions.count, compact: true)
-            for element in self.topicPartitions {
-                element.encode(into: &writer, version: version)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            writer.writeArray(self.topicPartitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -26,16 +26,7 @@ public struct ShareGroupHeartbeatRequest: KafkaRequest, Equatable {
         reader.weighElements(by: self.memberId)
         self.memberEpoch = try reader.readInt32()
         self.rackId = try reader.readNullableString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.subscribedTopicNames = elements
-        } else {
-            self.subscribedTopicNames = nil
-        }
+        self.subscribedTopicNames = try reader.readNullableArray(elementSizeMin: 1, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -45,14 +36,7 @@ public struct ShareGroupHeartbeatRequest: KafkaRequest, Equatable {
         writer.writeString(self.memberId, compact: true)
         writer.writeInt32(self.memberEpoch)
         writer.writeNullableString(self.rackId, compact: true)
-        if let elements = self.subscribedTopicNames {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                writer.writeString(element, compact: true)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
+        writer.writeNullableArray(self.subscribedTopicNames, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 }

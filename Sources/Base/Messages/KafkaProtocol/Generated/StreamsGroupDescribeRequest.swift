@@ -19,16 +19,7 @@ public struct StreamsGroupDescribeRequest: KafkaRequest, Equatable {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.groupIds = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.groupIds = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
         self.includeAuthorizedOperations = try reader.readBoolean()
         if version >= 1 {
             self.includeTopologyDescription = try reader.readBoolean()
@@ -38,10 +29,7 @@ public struct StreamsGroupDescribeRequest: KafkaRequest, Equatable {
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.groupIds.count, compact: true)
-        for element in self.groupIds {
-            writer.writeString(element, compact: true)
-        }
+        writer.writeArray(self.groupIds, version: version, flexible: true)
         writer.writeBoolean(self.includeAuthorizedOperations)
         if version >= 1 {
             writer.writeBoolean(self.includeTopologyDescription)

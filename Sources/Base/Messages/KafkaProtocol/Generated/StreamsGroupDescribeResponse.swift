@@ -16,30 +16,18 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 20) {
-            var elements: [DescribedGroup] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try DescribedGroup(from: &reader, version: version))
-            }
-            self.groups = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.groups = try reader.readArray(elementSizeMin: 20, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.groups.count, compact: true)
-        for element in self.groups {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.groups, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct DescribedGroup: Sendable, Equatable {
+    public struct DescribedGroup: Sendable, ArrayElement, Equatable {
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = nil
         public var groupId: String = ""
@@ -58,34 +46,25 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: true)
             self.groupId = try reader.readString(compact: true)
             self.groupState = try reader.readString(compact: true)
             self.groupEpoch = try reader.readInt32()
             self.assignmentEpoch = try reader.readInt32()
-            self.topology = try reader.readInt8() < 0 ? nil : Topology(from: &reader, version: version)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 28) {
-                var elements: [Member] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try Member(from: &reader, version: version))
-                }
-                self.members = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topology = try reader.readInt8() < 0 ? nil : Topology(from: &reader, version: version, flexible: true)
+            self.members = try reader.readArray(elementSizeMin: 28, version: version, flexible: true)
             self.authorizedOperations = try reader.readInt32()
             if version >= 1 {
-                self.topologyDescription = try reader.readInt8() < 0 ? nil : TopologyDescription(from: &reader, version: version)
+                self.topologyDescription = try reader.readInt8() < 0 ? nil : TopologyDescription(from: &reader, version: version, flexible: true)
                 self.topologyDescriptionStatus = try reader.readInt8()
                 self.assignorName = try reader.readNullableString(compact: true)
             }
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: true)
             writer.writeString(self.groupId, compact: true)
@@ -94,19 +73,16 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
             writer.writeInt32(self.assignmentEpoch)
             if let value = self.topology {
                 writer.writeInt8(1)
-                value.encode(into: &writer, version: version)
+                value.encode(into: &writer, version: version, flexible: true)
             } else {
                 writer.writeInt8(-1)
             }
-            writer.writeCount(self.members.count, compact: true)
-            for element in self.members {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.members, version: version, flexible: true)
             writer.writeInt32(self.authorizedOperations)
             if version >= 1 {
                 if let value = self.topologyDescription {
                     writer.writeInt8(1)
-                    value.encode(into: &writer, version: version)
+                    value.encode(into: &writer, version: version, flexible: true)
                 } else {
                     writer.writeInt8(-1)
                 }
@@ -123,36 +99,20 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.epoch = try reader.readInt32()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-                var elements: [Subtopology] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try Subtopology(from: &reader, version: version))
-                }
-                self.subtopologies = elements
-            } else {
-                self.subtopologies = nil
-            }
+            self.subtopologies = try reader.readNullableArray(elementSizeMin: 6, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.epoch)
-            if let elements = self.subtopologies {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    element.encode(into: &writer, version: version)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.subtopologies, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct Subtopology: Sendable, Equatable {
+    public struct Subtopology: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var sourceTopics: [String] = []
         public var repartitionSinkTopics: [String] = []
@@ -161,74 +121,26 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.sourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.repartitionSinkTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 9) {
-                var elements: [TopicInfo] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicInfo(from: &reader, version: version))
-                }
-                self.stateChangelogTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 9) {
-                var elements: [TopicInfo] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicInfo(from: &reader, version: version))
-                }
-                self.repartitionSourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.sourceTopics = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.repartitionSinkTopics = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.stateChangelogTopics = try reader.readArray(elementSizeMin: 9, version: version, flexible: true)
+            self.repartitionSourceTopics = try reader.readArray(elementSizeMin: 9, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
-            writer.writeCount(self.sourceTopics.count, compact: true)
-            for element in self.sourceTopics {
-                writer.writeString(element, compact: true)
-            }
-            writer.writeCount(self.repartitionSinkTopics.count, compact: true)
-            for element in self.repartitionSinkTopics {
-                writer.writeString(element, compact: true)
-            }
-            writer.writeCount(self.stateChangelogTopics.count, compact: true)
-            for element in self.stateChangelogTopics {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.repartitionSourceTopics.count, compact: true)
-            for element in self.repartitionSourceTopics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.sourceTopics, version: version, flexible: true)
+            writer.writeArray(self.repartitionSinkTopics, version: version, flexible: true)
+            writer.writeArray(self.stateChangelogTopics, version: version, flexible: true)
+            writer.writeArray(self.repartitionSourceTopics, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct Member: Sendable, Equatable {
+    public struct Member: Sendable, ArrayElement, Equatable {
         public var memberId: String = ""
         public var memberEpoch: Int32 = 0
         public var instanceId: String? = nil
@@ -247,7 +159,7 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.memberId = try reader.readString(compact: true)
             self.memberEpoch = try reader.readInt32()
             self.instanceId = try reader.readNullableString(compact: true)
@@ -256,44 +168,17 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
             self.clientHost = try reader.readString(compact: true)
             self.topologyEpoch = try reader.readInt32()
             self.processId = try reader.readString(compact: true)
-            self.userEndpoint = try reader.readInt8() < 0 ? nil : Endpoint(from: &reader, version: version)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [KeyValue] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try KeyValue(from: &reader, version: version))
-                }
-                self.clientTags = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 14) {
-                var elements: [TaskOffset] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TaskOffset(from: &reader, version: version))
-                }
-                self.taskOffsets = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 14) {
-                var elements: [TaskOffset] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TaskOffset(from: &reader, version: version))
-                }
-                self.taskEndOffsets = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            self.assignment = try Assignment(from: &reader, version: version)
-            self.targetAssignment = try Assignment(from: &reader, version: version)
+            self.userEndpoint = try reader.readInt8() < 0 ? nil : Endpoint(from: &reader, version: version, flexible: true)
+            self.clientTags = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+            self.taskOffsets = try reader.readArray(elementSizeMin: 14, version: version, flexible: true)
+            self.taskEndOffsets = try reader.readArray(elementSizeMin: 14, version: version, flexible: true)
+            self.assignment = try Assignment(from: &reader, version: version, flexible: true)
+            self.targetAssignment = try Assignment(from: &reader, version: version, flexible: true)
             self.isClassic = try reader.readBoolean()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.memberId, compact: true)
             writer.writeInt32(self.memberEpoch)
             writer.writeNullableString(self.instanceId, compact: true)
@@ -304,24 +189,15 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
             writer.writeString(self.processId, compact: true)
             if let value = self.userEndpoint {
                 writer.writeInt8(1)
-                value.encode(into: &writer, version: version)
+                value.encode(into: &writer, version: version, flexible: true)
             } else {
                 writer.writeInt8(-1)
             }
-            writer.writeCount(self.clientTags.count, compact: true)
-            for element in self.clientTags {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.taskOffsets.count, compact: true)
-            for element in self.taskOffsets {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.taskEndOffsets.count, compact: true)
-            for element in self.taskEndOffsets {
-                element.encode(into: &writer, version: version)
-            }
-            self.assignment.encode(into: &writer, version: version)
-            self.targetAssignment.encode(into: &writer, version: version)
+            writer.writeArray(self.clientTags, version: version, flexible: true)
+            writer.writeArray(self.taskOffsets, version: version, flexible: true)
+            writer.writeArray(self.taskEndOffsets, version: version, flexible: true)
+            self.assignment.encode(into: &writer, version: version, flexible: true)
+            self.targetAssignment.encode(into: &writer, version: version, flexible: true)
             writer.writeBoolean(self.isClassic)
             writer.writeUnsignedVarint(0)
         }
@@ -333,34 +209,34 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TaskOffset: Sendable, Equatable {
+    public struct TaskOffset: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var partition: PartitionIndex = 0
         public var offset: Offset = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             self.offset = Offset(rawValue: try reader.readInt64())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
             writer.writeInt32(self.partition.rawValue)
             writer.writeInt64(self.offset.rawValue)
@@ -375,108 +251,60 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [TaskIds] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TaskIds(from: &reader, version: version))
-                }
-                self.activeTasks = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [TaskIds] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TaskIds(from: &reader, version: version))
-                }
-                self.standbyTasks = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [TaskIds] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TaskIds(from: &reader, version: version))
-                }
-                self.warmupTasks = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.activeTasks = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+            self.standbyTasks = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+            self.warmupTasks = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            writer.writeCount(self.activeTasks.count, compact: true)
-            for element in self.activeTasks {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.standbyTasks.count, compact: true)
-            for element in self.standbyTasks {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.warmupTasks.count, compact: true)
-            for element in self.warmupTasks {
-                element.encode(into: &writer, version: version)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            writer.writeArray(self.activeTasks, version: version, flexible: true)
+            writer.writeArray(self.standbyTasks, version: version, flexible: true)
+            writer.writeArray(self.warmupTasks, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TaskIds: Sendable, Equatable {
+    public struct TaskIds: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct KeyValue: Sendable, Equatable {
+    public struct KeyValue: Sendable, ArrayElement, Equatable {
         public var key: String = ""
         public var value: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.key = try reader.readString(compact: true)
             self.value = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.key, compact: true)
             writer.writeString(self.value, compact: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicInfo: Sendable, Equatable {
+    public struct TopicInfo: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitions: Int32 = 0
         public var replicationFactor: Int16 = 0
@@ -484,31 +312,19 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.partitions = try reader.readInt32()
             self.replicationFactor = try reader.readInt16()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [KeyValue] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try KeyValue(from: &reader, version: version))
-                }
-                self.topicConfigs = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topicConfigs = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt32(self.partitions)
             writer.writeInt16(self.replicationFactor)
-            writer.writeCount(self.topicConfigs.count, compact: true)
-            for element in self.topicConfigs {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topicConfigs, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
@@ -519,75 +335,39 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [TopologyDescriptionSubtopology] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopologyDescriptionSubtopology(from: &reader, version: version))
-                }
-                self.subtopologies = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 15) {
-                var elements: [TopologyDescriptionGlobalStore] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopologyDescriptionGlobalStore(from: &reader, version: version))
-                }
-                self.globalStores = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.subtopologies = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+            self.globalStores = try reader.readArray(elementSizeMin: 15, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            writer.writeCount(self.subtopologies.count, compact: true)
-            for element in self.subtopologies {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.globalStores.count, compact: true)
-            for element in self.globalStores {
-                element.encode(into: &writer, version: version)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            writer.writeArray(self.subtopologies, version: version, flexible: true)
+            writer.writeArray(self.globalStores, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopologyDescriptionSubtopology: Sendable, Equatable {
+    public struct TopologyDescriptionSubtopology: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var nodes: [TopologyDescriptionNode] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 7) {
-                var elements: [TopologyDescriptionNode] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopologyDescriptionNode(from: &reader, version: version))
-                }
-                self.nodes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.nodes = try reader.readArray(elementSizeMin: 7, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
-            writer.writeCount(self.nodes.count, compact: true)
-            for element in self.nodes {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.nodes, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopologyDescriptionNode: Sendable, Equatable {
+    public struct TopologyDescriptionNode: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var nodeType: Int8 = 0
         public var sourceTopics: [String] = []
@@ -597,78 +377,42 @@ public struct StreamsGroupDescribeResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.nodeType = try reader.readInt8()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.sourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.sourceTopics = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
             self.sinkTopic = try reader.readNullableString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.stores = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.successors = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.stores = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.successors = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt8(self.nodeType)
-            writer.writeCount(self.sourceTopics.count, compact: true)
-            for element in self.sourceTopics {
-                writer.writeString(element, compact: true)
-            }
+            writer.writeArray(self.sourceTopics, version: version, flexible: true)
             writer.writeNullableString(self.sinkTopic, compact: true)
-            writer.writeCount(self.stores.count, compact: true)
-            for element in self.stores {
-                writer.writeString(element, compact: true)
-            }
-            writer.writeCount(self.successors.count, compact: true)
-            for element in self.successors {
-                writer.writeString(element, compact: true)
-            }
+            writer.writeArray(self.stores, version: version, flexible: true)
+            writer.writeArray(self.successors, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopologyDescriptionGlobalStore: Sendable, Equatable {
+    public struct TopologyDescriptionGlobalStore: Sendable, ArrayElement, Equatable {
         public var source: TopologyDescriptionNode = TopologyDescriptionNode()
         public var processor: TopologyDescriptionNode = TopologyDescriptionNode()
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            self.source = try TopologyDescriptionNode(from: &reader, version: version)
-            self.processor = try TopologyDescriptionNode(from: &reader, version: version)
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.source = try TopologyDescriptionNode(from: &reader, version: version, flexible: true)
+            self.processor = try TopologyDescriptionNode(from: &reader, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            self.source.encode(into: &writer, version: version)
-            self.processor.encode(into: &writer, version: version)
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            self.source.encode(into: &writer, version: version, flexible: true)
+            self.processor.encode(into: &writer, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -42,69 +42,15 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Equatable {
         self.instanceId = try reader.readNullableString(compact: true)
         self.rackId = try reader.readNullableString(compact: true)
         self.rebalanceTimeoutMs = try reader.readInt32()
-        self.topology = try reader.readInt8() < 0 ? nil : Topology(from: &reader, version: version)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.activeTasks = elements
-        } else {
-            self.activeTasks = nil
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.standbyTasks = elements
-        } else {
-            self.standbyTasks = nil
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.warmupTasks = elements
-        } else {
-            self.warmupTasks = nil
-        }
+        self.topology = try reader.readInt8() < 0 ? nil : Topology(from: &reader, version: version, flexible: true)
+        self.activeTasks = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
+        self.standbyTasks = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
+        self.warmupTasks = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
         self.processId = try reader.readNullableString(compact: true)
-        self.userEndpoint = try reader.readInt8() < 0 ? nil : Endpoint(from: &reader, version: version)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [KeyValue] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try KeyValue(from: &reader, version: version))
-            }
-            self.clientTags = elements
-        } else {
-            self.clientTags = nil
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 14) {
-            var elements: [TaskOffset] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskOffset(from: &reader, version: version))
-            }
-            self.taskOffsets = elements
-        } else {
-            self.taskOffsets = nil
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 14) {
-            var elements: [TaskOffset] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskOffset(from: &reader, version: version))
-            }
-            self.taskEndOffsets = elements
-        } else {
-            self.taskEndOffsets = nil
-        }
+        self.userEndpoint = try reader.readInt8() < 0 ? nil : Endpoint(from: &reader, version: version, flexible: true)
+        self.clientTags = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
+        self.taskOffsets = try reader.readNullableArray(elementSizeMin: 14, version: version, flexible: true)
+        self.taskEndOffsets = try reader.readNullableArray(elementSizeMin: 14, version: version, flexible: true)
         self.shutdownApplication = try reader.readBoolean()
         try reader.skipTaggedFields()
     }
@@ -120,65 +66,23 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Equatable {
         writer.writeInt32(self.rebalanceTimeoutMs)
         if let value = self.topology {
             writer.writeInt8(1)
-            value.encode(into: &writer, version: version)
+            value.encode(into: &writer, version: version, flexible: true)
         } else {
             writer.writeInt8(-1)
         }
-        if let elements = self.activeTasks {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
-        if let elements = self.standbyTasks {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
-        if let elements = self.warmupTasks {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
+        writer.writeNullableArray(self.activeTasks, version: version, flexible: true)
+        writer.writeNullableArray(self.standbyTasks, version: version, flexible: true)
+        writer.writeNullableArray(self.warmupTasks, version: version, flexible: true)
         writer.writeNullableString(self.processId, compact: true)
         if let value = self.userEndpoint {
             writer.writeInt8(1)
-            value.encode(into: &writer, version: version)
+            value.encode(into: &writer, version: version, flexible: true)
         } else {
             writer.writeInt8(-1)
         }
-        if let elements = self.clientTags {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
-        if let elements = self.taskOffsets {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
-        if let elements = self.taskEndOffsets {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
+        writer.writeNullableArray(self.clientTags, version: version, flexible: true)
+        writer.writeNullableArray(self.taskOffsets, version: version, flexible: true)
+        writer.writeNullableArray(self.taskEndOffsets, version: version, flexible: true)
         writer.writeBoolean(self.shutdownApplication)
         writer.writeUnsignedVarint(0)
     }
@@ -189,32 +93,20 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.epoch = try reader.readInt32()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 8) {
-                var elements: [Subtopology] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try Subtopology(from: &reader, version: version))
-                }
-                self.subtopologies = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.subtopologies = try reader.readArray(elementSizeMin: 8, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.epoch)
-            writer.writeCount(self.subtopologies.count, compact: true)
-            for element in self.subtopologies {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.subtopologies, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct Subtopology: Sendable, Equatable {
+    public struct Subtopology: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var sourceTopics: [String] = []
         public var sourceTopicRegex: [String] = []
@@ -225,179 +117,71 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.sourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.sourceTopicRegex = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 9) {
-                var elements: [TopicInfo] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicInfo(from: &reader, version: version))
-                }
-                self.stateChangelogTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.repartitionSinkTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 9) {
-                var elements: [TopicInfo] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicInfo(from: &reader, version: version))
-                }
-                self.repartitionSourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [CopartitionGroup] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try CopartitionGroup(from: &reader, version: version))
-                }
-                self.copartitionGroups = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.sourceTopics = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.sourceTopicRegex = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.stateChangelogTopics = try reader.readArray(elementSizeMin: 9, version: version, flexible: true)
+            self.repartitionSinkTopics = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.repartitionSourceTopics = try reader.readArray(elementSizeMin: 9, version: version, flexible: true)
+            self.copartitionGroups = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
-            writer.writeCount(self.sourceTopics.count, compact: true)
-            for element in self.sourceTopics {
-                writer.writeString(element, compact: true)
-            }
-            writer.writeCount(self.sourceTopicRegex.count, compact: true)
-            for element in self.sourceTopicRegex {
-                writer.writeString(element, compact: true)
-            }
-            writer.writeCount(self.stateChangelogTopics.count, compact: true)
-            for element in self.stateChangelogTopics {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.repartitionSinkTopics.count, compact: true)
-            for element in self.repartitionSinkTopics {
-                writer.writeString(element, compact: true)
-            }
-            writer.writeCount(self.repartitionSourceTopics.count, compact: true)
-            for element in self.repartitionSourceTopics {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.copartitionGroups.count, compact: true)
-            for element in self.copartitionGroups {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.sourceTopics, version: version, flexible: true)
+            writer.writeArray(self.sourceTopicRegex, version: version, flexible: true)
+            writer.writeArray(self.stateChangelogTopics, version: version, flexible: true)
+            writer.writeArray(self.repartitionSinkTopics, version: version, flexible: true)
+            writer.writeArray(self.repartitionSourceTopics, version: version, flexible: true)
+            writer.writeArray(self.copartitionGroups, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct CopartitionGroup: Sendable, Equatable {
+    public struct CopartitionGroup: Sendable, ArrayElement, Equatable {
         public var sourceTopics: [Int16] = []
         public var sourceTopicRegex: [Int16] = []
         public var repartitionSourceTopics: [Int16] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
-                var elements: [Int16] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readInt16())
-                }
-                self.sourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
-                var elements: [Int16] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readInt16())
-                }
-                self.sourceTopicRegex = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
-                var elements: [Int16] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readInt16())
-                }
-                self.repartitionSourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.sourceTopics = try reader.readArray(elementSizeMin: 2, version: version, flexible: true)
+            self.sourceTopicRegex = try reader.readArray(elementSizeMin: 2, version: version, flexible: true)
+            self.repartitionSourceTopics = try reader.readArray(elementSizeMin: 2, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            writer.writeCount(self.sourceTopics.count, compact: true)
-            for element in self.sourceTopics {
-                writer.writeInt16(element)
-            }
-            writer.writeCount(self.sourceTopicRegex.count, compact: true)
-            for element in self.sourceTopicRegex {
-                writer.writeInt16(element)
-            }
-            writer.writeCount(self.repartitionSourceTopics.count, compact: true)
-            for element in self.repartitionSourceTopics {
-                writer.writeInt16(element)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            writer.writeArray(self.sourceTopics, version: version, flexible: true)
+            writer.writeArray(self.sourceTopicRegex, version: version, flexible: true)
+            writer.writeArray(self.repartitionSourceTopics, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct KeyValue: Sendable, Equatable {
+    public struct KeyValue: Sendable, ArrayElement, Equatable {
         public var key: String = ""
         public var value: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.key = try reader.readString(compact: true)
             self.value = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.key, compact: true)
             writer.writeString(self.value, compact: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicInfo: Sendable, Equatable {
+    public struct TopicInfo: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitions: Int32 = 0
         public var replicationFactor: Int16 = 0
@@ -405,32 +189,20 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             reader.weighElements(by: self.name)
             self.partitions = try reader.readInt32()
             self.replicationFactor = try reader.readInt16()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [KeyValue] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try KeyValue(from: &reader, version: version))
-                }
-                self.topicConfigs = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topicConfigs = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt32(self.partitions)
             writer.writeInt16(self.replicationFactor)
-            writer.writeCount(self.topicConfigs.count, compact: true)
-            for element in self.topicConfigs {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topicConfigs, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
@@ -441,34 +213,34 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TaskOffset: Sendable, Equatable {
+    public struct TaskOffset: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var partition: PartitionIndex = 0
         public var offset: Offset = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             self.offset = Offset(rawValue: try reader.readInt64())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
             writer.writeInt32(self.partition.rawValue)
             writer.writeInt64(self.offset.rawValue)
@@ -476,33 +248,21 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Equatable {
         }
     }
 
-    public struct TaskIds: Sendable, Equatable {
+    public struct TaskIds: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

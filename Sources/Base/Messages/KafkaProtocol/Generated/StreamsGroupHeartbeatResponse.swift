@@ -45,60 +45,15 @@ public struct StreamsGroupHeartbeatResponse: KafkaResponse, Equatable {
         if version >= 1 {
             self.acceptableRecoveryLag = try reader.readInt64()
         }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [Status] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try Status(from: &reader, version: version))
-            }
-            self.status = elements
-        } else {
-            self.status = nil
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.activeTasks = elements
-        } else {
-            self.activeTasks = nil
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.standbyTasks = elements
-        } else {
-            self.standbyTasks = nil
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.warmupTasks = elements
-        } else {
-            self.warmupTasks = nil
-        }
+        self.status = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
+        self.activeTasks = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
+        self.standbyTasks = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
+        self.warmupTasks = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
         if version >= 1 {
             self.topologyDescriptionRequired = try reader.readBoolean()
         }
         self.endpointInformationEpoch = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 7) {
-            var elements: [EndpointToPartitions] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try EndpointToPartitions(from: &reader, version: version))
-            }
-            self.partitionsByUserEndpoint = elements
-        } else {
-            self.partitionsByUserEndpoint = nil
-        }
+        self.partitionsByUserEndpoint = try reader.readNullableArray(elementSizeMin: 7, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -117,176 +72,93 @@ public struct StreamsGroupHeartbeatResponse: KafkaResponse, Equatable {
         if version >= 1 {
             writer.writeInt64(self.acceptableRecoveryLag)
         }
-        if let elements = self.status {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
-        if let elements = self.activeTasks {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
-        if let elements = self.standbyTasks {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
-        if let elements = self.warmupTasks {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
+        writer.writeNullableArray(self.status, version: version, flexible: true)
+        writer.writeNullableArray(self.activeTasks, version: version, flexible: true)
+        writer.writeNullableArray(self.standbyTasks, version: version, flexible: true)
+        writer.writeNullableArray(self.warmupTasks, version: version, flexible: true)
         if version >= 1 {
             writer.writeBoolean(self.topologyDescriptionRequired)
         }
         writer.writeInt32(self.endpointInformationEpoch)
-        if let elements = self.partitionsByUserEndpoint {
-            writer.writeCount(elements.count, compact: true)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: true)
-        }
+        writer.writeNullableArray(self.partitionsByUserEndpoint, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct EndpointToPartitions: Sendable, Equatable {
+    public struct EndpointToPartitions: Sendable, ArrayElement, Equatable {
         public var userEndpoint: Endpoint = Endpoint()
         public var activePartitions: [TopicPartition] = []
         public var standbyPartitions: [TopicPartition] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            self.userEndpoint = try Endpoint(from: &reader, version: version)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [TopicPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicPartition(from: &reader, version: version))
-                }
-                self.activePartitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [TopicPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicPartition(from: &reader, version: version))
-                }
-                self.standbyPartitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.userEndpoint = try Endpoint(from: &reader, version: version, flexible: true)
+            self.activePartitions = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+            self.standbyPartitions = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            self.userEndpoint.encode(into: &writer, version: version)
-            writer.writeCount(self.activePartitions.count, compact: true)
-            for element in self.activePartitions {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.standbyPartitions.count, compact: true)
-            for element in self.standbyPartitions {
-                element.encode(into: &writer, version: version)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            self.userEndpoint.encode(into: &writer, version: version, flexible: true)
+            writer.writeArray(self.activePartitions, version: version, flexible: true)
+            writer.writeArray(self.standbyPartitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct Status: Sendable, Equatable {
+    public struct Status: Sendable, ArrayElement, Equatable {
         public var statusCode: Int8 = 0
         public var statusDetail: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.statusCode = try reader.readInt8()
             self.statusDetail = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt8(self.statusCode)
             writer.writeString(self.statusDetail, compact: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicPartition: Sendable, Equatable {
+    public struct TopicPartition: Sendable, ArrayElement, Equatable {
         public var topic: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topic = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topic, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TaskIds: Sendable, Equatable {
+    public struct TaskIds: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
@@ -297,13 +169,13 @@ public struct StreamsGroupHeartbeatResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
             writer.writeUnsignedVarint(0)

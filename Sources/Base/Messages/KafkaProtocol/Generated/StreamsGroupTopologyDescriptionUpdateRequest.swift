@@ -22,7 +22,7 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
         self.groupId = try reader.readString(compact: true)
         self.memberId = try reader.readString(compact: true)
         self.topologyEpoch = try reader.readInt32()
-        self.topologyDescription = try TopologyDescription(from: &reader, version: version)
+        self.topologyDescription = try TopologyDescription(from: &reader, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -31,7 +31,7 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
         writer.writeString(self.groupId, compact: true)
         writer.writeString(self.memberId, compact: true)
         writer.writeInt32(self.topologyEpoch)
-        self.topologyDescription.encode(into: &writer, version: version)
+        self.topologyDescription.encode(into: &writer, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
@@ -41,75 +41,39 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [TopologyDescriptionSubtopology] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopologyDescriptionSubtopology(from: &reader, version: version))
-                }
-                self.subtopologies = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 15) {
-                var elements: [TopologyDescriptionGlobalStore] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopologyDescriptionGlobalStore(from: &reader, version: version))
-                }
-                self.globalStores = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.subtopologies = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+            self.globalStores = try reader.readArray(elementSizeMin: 15, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            writer.writeCount(self.subtopologies.count, compact: true)
-            for element in self.subtopologies {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.globalStores.count, compact: true)
-            for element in self.globalStores {
-                element.encode(into: &writer, version: version)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            writer.writeArray(self.subtopologies, version: version, flexible: true)
+            writer.writeArray(self.globalStores, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopologyDescriptionSubtopology: Sendable {
+    public struct TopologyDescriptionSubtopology: Sendable, ArrayElement {
         public var subtopologyId: String = ""
         public var nodes: [TopologyDescriptionNode] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 7) {
-                var elements: [TopologyDescriptionNode] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopologyDescriptionNode(from: &reader, version: version))
-                }
-                self.nodes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.nodes = try reader.readArray(elementSizeMin: 7, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
-            writer.writeCount(self.nodes.count, compact: true)
-            for element in self.nodes {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.nodes, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopologyDescriptionNode: Sendable {
+    public struct TopologyDescriptionNode: Sendable, ArrayElement {
         public var name: String = ""
         public var nodeType: Int8 = 0
         public var sourceTopics: [String] = []
@@ -119,79 +83,43 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.nodeType = try reader.readInt8()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.sourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.sourceTopics = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
             self.sinkTopic = try reader.readNullableString(compact: true)
             reader.weighElements(by: self.sinkTopic)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.stores = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.successors = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.stores = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.successors = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt8(self.nodeType)
-            writer.writeCount(self.sourceTopics.count, compact: true)
-            for element in self.sourceTopics {
-                writer.writeString(element, compact: true)
-            }
+            writer.writeArray(self.sourceTopics, version: version, flexible: true)
             writer.writeNullableString(self.sinkTopic, compact: true)
-            writer.writeCount(self.stores.count, compact: true)
-            for element in self.stores {
-                writer.writeString(element, compact: true)
-            }
-            writer.writeCount(self.successors.count, compact: true)
-            for element in self.successors {
-                writer.writeString(element, compact: true)
-            }
+            writer.writeArray(self.stores, version: version, flexible: true)
+            writer.writeArray(self.successors, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopologyDescriptionGlobalStore: Sendable {
+    public struct TopologyDescriptionGlobalStore: Sendable, ArrayElement {
         public var source: TopologyDescriptionNode = TopologyDescriptionNode()
         public var processor: TopologyDescriptionNode = TopologyDescriptionNode()
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            self.source = try TopologyDescriptionNode(from: &reader, version: version)
-            self.processor = try TopologyDescriptionNode(from: &reader, version: version)
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.source = try TopologyDescriptionNode(from: &reader, version: version, flexible: true)
+            self.processor = try TopologyDescriptionNode(from: &reader, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            self.source.encode(into: &writer, version: version)
-            self.processor.encode(into: &writer, version: version)
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            self.source.encode(into: &writer, version: version, flexible: true)
+            self.processor.encode(into: &writer, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -38,16 +38,7 @@ public struct SyncGroupRequest: KafkaRequest, Equatable {
             self.protocolType = try reader.readNullableString(compact: flexible)
             self.protocolName = try reader.readNullableString(compact: flexible)
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [SyncGroupRequestAssignment] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try SyncGroupRequestAssignment(from: &reader, version: version))
-            }
-            self.assignments = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.assignments = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -66,23 +57,19 @@ public struct SyncGroupRequest: KafkaRequest, Equatable {
             writer.writeNullableString(self.protocolType, compact: flexible)
             writer.writeNullableString(self.protocolName, compact: flexible)
         }
-        writer.writeCount(self.assignments.count, compact: flexible)
-        for element in self.assignments {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.assignments, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct SyncGroupRequestAssignment: Sendable, Equatable {
+    public struct SyncGroupRequestAssignment: Sendable, ArrayElement, Equatable {
         public var memberId: String = ""
         public var assignment: ByteSlice = .empty
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.memberId = try reader.readString(compact: flexible)
             self.assignment = try reader.readBytes(compact: flexible)
             if flexible {
@@ -90,8 +77,7 @@ public struct SyncGroupRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.memberId, compact: flexible)
             writer.writeBytes(self.assignment, compact: flexible)
             if flexible {

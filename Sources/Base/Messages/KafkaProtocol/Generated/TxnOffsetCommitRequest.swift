@@ -40,16 +40,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Equatable {
             reader.weighElements(by: self.memberId)
             self.groupInstanceId = try reader.readNullableString(compact: flexible)
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [TxnOffsetCommitRequestTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TxnOffsetCommitRequestTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -67,16 +58,13 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Equatable {
             writer.writeString(self.memberId, compact: flexible)
             writer.writeNullableString(self.groupInstanceId, compact: flexible)
         }
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TxnOffsetCommitRequestTopic: Sendable, Equatable {
+    public struct TxnOffsetCommitRequestTopic: Sendable, ArrayElement, Equatable {
         /// Versions 0-5.
         public var name: String = ""
         /// Versions 6+.
@@ -85,8 +73,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 3
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 5 {
                 self.name = try reader.readString(compact: flexible)
                 reader.weighElements(by: self.name)
@@ -94,40 +81,27 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Equatable {
             if version >= 6 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 14) {
-                var elements: [TxnOffsetCommitRequestPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TxnOffsetCommitRequestPartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 14, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 3
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 5 {
                 writer.writeString(self.name, compact: flexible)
             }
             if version >= 6 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct TxnOffsetCommitRequestPartition: Sendable, Equatable {
+    public struct TxnOffsetCommitRequestPartition: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var committedOffset: Offset = 0
         /// Versions 2+.
@@ -136,8 +110,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 3
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.committedOffset = Offset(rawValue: try reader.readInt64())
             if version >= 2 {
@@ -149,8 +122,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 3
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt64(self.committedOffset.rawValue)
             if version >= 2 {

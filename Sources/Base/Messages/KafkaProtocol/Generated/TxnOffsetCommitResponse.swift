@@ -17,16 +17,7 @@ public struct TxnOffsetCommitResponse: KafkaResponse, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 3
         self.throttleTimeMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [TxnOffsetCommitResponseTopic] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TxnOffsetCommitResponseTopic(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -36,16 +27,13 @@ public struct TxnOffsetCommitResponse: KafkaResponse, Equatable {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 3
         writer.writeInt32(self.throttleTimeMs)
-        writer.writeCount(self.topics.count, compact: flexible)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TxnOffsetCommitResponseTopic: Sendable, Equatable {
+    public struct TxnOffsetCommitResponseTopic: Sendable, ArrayElement, Equatable {
         /// Versions 0-5.
         public var name: String = ""
         /// Versions 6+.
@@ -54,55 +42,40 @@ public struct TxnOffsetCommitResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 3
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             if version <= 5 {
                 self.name = try reader.readString(compact: flexible)
             }
             if version >= 6 {
                 self.topicId = TopicID(try reader.readUUID())
             }
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-                var elements: [TxnOffsetCommitResponsePartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TxnOffsetCommitResponsePartition(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 3
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             if version <= 5 {
                 writer.writeString(self.name, compact: flexible)
             }
             if version >= 6 {
                 writer.writeUUID(self.topicId.uuid)
             }
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct TxnOffsetCommitResponsePartition: Sendable, Equatable {
+    public struct TxnOffsetCommitResponsePartition: Sendable, ArrayElement, Equatable {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 3
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             if flexible {
@@ -110,8 +83,7 @@ public struct TxnOffsetCommitResponse: KafkaResponse, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 3
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             if flexible {

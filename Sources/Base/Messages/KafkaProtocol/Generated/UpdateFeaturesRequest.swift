@@ -20,16 +20,7 @@ public struct UpdateFeaturesRequest: KafkaRequest, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.timeoutMs = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
-            var elements: [FeatureUpdateKey] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try FeatureUpdateKey(from: &reader, version: version))
-            }
-            self.featureUpdates = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.featureUpdates = try reader.readArray(elementSizeMin: 5, version: version, flexible: true)
         if version >= 1 {
             self.validateOnly = try reader.readBoolean()
         }
@@ -39,17 +30,14 @@ public struct UpdateFeaturesRequest: KafkaRequest, Equatable {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.timeoutMs)
-        writer.writeCount(self.featureUpdates.count, compact: true)
-        for element in self.featureUpdates {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.featureUpdates, version: version, flexible: true)
         if version >= 1 {
             writer.writeBoolean(self.validateOnly)
         }
         writer.writeUnsignedVarint(0)
     }
 
-    public struct FeatureUpdateKey: Sendable, Equatable {
+    public struct FeatureUpdateKey: Sendable, ArrayElement, Equatable {
         public var feature: String = ""
         public var maxVersionLevel: Int16 = 0
         /// Versions 0.
@@ -59,7 +47,7 @@ public struct UpdateFeaturesRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.feature = try reader.readString(compact: true)
             self.maxVersionLevel = try reader.readInt16()
             if version == 0 {
@@ -71,7 +59,7 @@ public struct UpdateFeaturesRequest: KafkaRequest, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.feature, compact: true)
             writer.writeInt16(self.maxVersionLevel)
             if version == 0 {

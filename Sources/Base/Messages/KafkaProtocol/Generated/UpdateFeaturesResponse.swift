@@ -22,16 +22,7 @@ public struct UpdateFeaturesResponse: KafkaResponse, Equatable {
         self.errorCode = ErrorCode(rawValue: try reader.readInt16())
         self.errorMessage = try reader.readNullableString(compact: true)
         if version <= 1 {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
-                var elements: [UpdatableFeatureResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try UpdatableFeatureResult(from: &reader, version: version))
-                }
-                self.results = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.results = try reader.readArray(elementSizeMin: 5, version: version, flexible: true)
         }
         try reader.skipTaggedFields()
     }
@@ -42,29 +33,26 @@ public struct UpdateFeaturesResponse: KafkaResponse, Equatable {
         writer.writeInt16(self.errorCode.rawValue)
         writer.writeNullableText(self.errorMessage, compact: true)
         if version <= 1 {
-            writer.writeCount(self.results.count, compact: true)
-            for element in self.results {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.results, version: version, flexible: true)
         }
         writer.writeUnsignedVarint(0)
     }
 
-    public struct UpdatableFeatureResult: Sendable, Equatable {
+    public struct UpdatableFeatureResult: Sendable, ArrayElement, Equatable {
         public var feature: String = ""
         public var errorCode: ErrorCode = .noError
         public var errorMessage: String? = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.feature = try reader.readString(compact: true)
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             self.errorMessage = try reader.readNullableString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.feature, compact: true)
             writer.writeInt16(self.errorCode.rawValue)
             writer.writeNullableText(self.errorMessage, compact: true)

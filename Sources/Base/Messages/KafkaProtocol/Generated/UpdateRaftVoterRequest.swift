@@ -26,17 +26,8 @@ public struct UpdateRaftVoterRequest: KafkaRequest, Equatable {
         self.currentLeaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
         self.voterId = NodeID(rawValue: try reader.readInt32())
         self.voterDirectoryId = try reader.readUUID()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
-            var elements: [Listener] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try Listener(from: &reader, version: version))
-            }
-            self.listeners = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        self.kRaftVersionFeature = try KRaftVersionFeature(from: &reader, version: version)
+        self.listeners = try reader.readArray(elementSizeMin: 5, version: version, flexible: true)
+        self.kRaftVersionFeature = try KRaftVersionFeature(from: &reader, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -46,29 +37,26 @@ public struct UpdateRaftVoterRequest: KafkaRequest, Equatable {
         writer.writeInt32(self.currentLeaderEpoch.rawValue)
         writer.writeInt32(self.voterId.rawValue)
         writer.writeUUID(self.voterDirectoryId)
-        writer.writeCount(self.listeners.count, compact: true)
-        for element in self.listeners {
-            element.encode(into: &writer, version: version)
-        }
-        self.kRaftVersionFeature.encode(into: &writer, version: version)
+        writer.writeArray(self.listeners, version: version, flexible: true)
+        self.kRaftVersionFeature.encode(into: &writer, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct Listener: Sendable, Equatable {
+    public struct Listener: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var host: String = ""
         public var port: UInt16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
@@ -82,13 +70,13 @@ public struct UpdateRaftVoterRequest: KafkaRequest, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.minSupportedVersion = try reader.readInt16()
             self.maxSupportedVersion = try reader.readInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.minSupportedVersion)
             writer.writeInt16(self.maxSupportedVersion)
             writer.writeUnsignedVarint(0)

@@ -22,7 +22,7 @@ public struct UpdateRaftVoterResponse: KafkaResponse, Equatable {
         while let tag = try reader.nextTaggedField(&tagged) {
             switch tag {
             case 0:
-                self.currentLeader = try CurrentLeader(from: &reader, version: version)
+                self.currentLeader = try CurrentLeader(from: &reader, version: version, flexible: true)
             default:
                 try reader.skipTaggedField(tagged)
             }
@@ -38,7 +38,7 @@ public struct UpdateRaftVoterResponse: KafkaResponse, Equatable {
         writer.writeUnsignedVarint(taggedFieldCount)
         if self.currentLeader != CurrentLeader() {
             let start = writer.beginTaggedField(0)
-            self.currentLeader.encode(into: &writer, version: version)
+            self.currentLeader.encode(into: &writer, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
     }
@@ -51,7 +51,7 @@ public struct UpdateRaftVoterResponse: KafkaResponse, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.leaderId = NodeID(rawValue: try reader.readInt32())
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             self.host = try reader.readString(compact: true)
@@ -59,7 +59,7 @@ public struct UpdateRaftVoterResponse: KafkaResponse, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.leaderId.rawValue)
             writer.writeInt32(self.leaderEpoch.rawValue)
             writer.writeString(self.host, compact: true)

@@ -19,61 +19,37 @@ public struct WriteShareGroupStateRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.groupId = try reader.readString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [WriteStateData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try WriteStateData(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeString(self.groupId, compact: true)
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct WriteStateData: Sendable {
+    public struct WriteStateData: Sendable, ArrayElement {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionData] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 22) {
-                var elements: [PartitionData] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionData(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 22, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionData: Sendable {
+    public struct PartitionData: Sendable, ArrayElement {
         public var partition: PartitionIndex = 0
         public var stateEpoch: Int32 = 0
         public var leaderEpoch: LeaderEpoch = 0
@@ -84,7 +60,7 @@ public struct WriteShareGroupStateRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             self.stateEpoch = try reader.readInt32()
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
@@ -92,20 +68,11 @@ public struct WriteShareGroupStateRequest: KafkaRequest {
             if version >= 1 {
                 self.deliveryCompleteCount = try reader.readInt32()
             }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 20) {
-                var elements: [StateBatch] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try StateBatch(from: &reader, version: version))
-                }
-                self.stateBatches = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.stateBatches = try reader.readArray(elementSizeMin: 20, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partition.rawValue)
             writer.writeInt32(self.stateEpoch)
             writer.writeInt32(self.leaderEpoch.rawValue)
@@ -113,15 +80,12 @@ public struct WriteShareGroupStateRequest: KafkaRequest {
             if version >= 1 {
                 writer.writeInt32(self.deliveryCompleteCount)
             }
-            writer.writeCount(self.stateBatches.count, compact: true)
-            for element in self.stateBatches {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.stateBatches, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct StateBatch: Sendable {
+    public struct StateBatch: Sendable, ArrayElement {
         public var firstOffset: Offset = 0
         public var lastOffset: Offset = 0
         public var deliveryState: Int8 = 0
@@ -129,7 +93,7 @@ public struct WriteShareGroupStateRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.firstOffset = Offset(rawValue: try reader.readInt64())
             self.lastOffset = Offset(rawValue: try reader.readInt64())
             self.deliveryState = try reader.readInt8()
@@ -137,7 +101,7 @@ public struct WriteShareGroupStateRequest: KafkaRequest {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.firstOffset.rawValue)
             writer.writeInt64(self.lastOffset.rawValue)
             writer.writeInt8(self.deliveryState)

@@ -20,16 +20,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 1
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 17) {
-            var elements: [WritableTxnMarker] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try WritableTxnMarker(from: &reader, version: version))
-            }
-            self.markers = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.markers = try reader.readArray(elementSizeMin: 17, version: version, flexible: flexible)
         if flexible {
             var tagged = try reader.readTaggedFields()
             while let tag = try reader.nextTaggedField(&tagged) {
@@ -46,10 +37,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 1
-        writer.writeCount(self.markers.count, compact: flexible)
-        for element in self.markers {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.markers, version: version, flexible: flexible)
         if flexible {
             var taggedFieldCount: UInt32 = 0
             if self.isQuery { taggedFieldCount += 1 }
@@ -62,7 +50,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
         }
     }
 
-    public struct WritableTxnMarker: Sendable {
+    public struct WritableTxnMarker: Sendable, ArrayElement {
         public var producerId: ProducerID = 0
         public var producerEpoch: ProducerEpoch = 0
         public var transactionResult: Bool = false
@@ -77,21 +65,11 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.producerId = ProducerID(rawValue: try reader.readInt64())
             self.producerEpoch = ProducerEpoch(rawValue: try reader.readInt16())
             self.transactionResult = try reader.readBoolean()
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [WritableTxnMarkerTopic] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try WritableTxnMarkerTopic(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
             self.coordinatorEpoch = try reader.readInt32()
             if version >= 2 {
                 self.transactionVersion = try reader.readInt8()
@@ -111,15 +89,11 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.producerId.rawValue)
             writer.writeInt16(self.producerEpoch.rawValue)
             writer.writeBoolean(self.transactionResult)
-            writer.writeCount(self.topics.count, compact: flexible)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: flexible)
             writer.writeInt32(self.coordinatorEpoch)
             if version >= 2 {
                 writer.writeInt8(self.transactionVersion)
@@ -143,38 +117,24 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
         }
     }
 
-    public struct WritableTxnMarkerTopic: Sendable {
+    public struct WritableTxnMarkerTopic: Sendable, ArrayElement {
         public var name: String = ""
         public var partitionIndexes: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
             reader.weighElements(by: self.name)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitionIndexes = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitionIndexes = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.partitionIndexes.count, compact: flexible)
-            for element in self.partitionIndexes {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitionIndexes, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }

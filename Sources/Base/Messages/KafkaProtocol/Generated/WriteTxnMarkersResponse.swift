@@ -15,16 +15,7 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         let flexible = version >= 1
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 10) {
-            var elements: [WritableTxnMarkerResult] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try WritableTxnMarkerResult(from: &reader, version: version))
-            }
-            self.markers = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.markers = try reader.readArray(elementSizeMin: 10, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -33,16 +24,13 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         let flexible = version >= 1
-        writer.writeCount(self.markers.count, compact: flexible)
-        for element in self.markers {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.markers, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct WritableTxnMarkerResult: Sendable {
+    public struct WritableTxnMarkerResult: Sendable, ArrayElement {
         public var producerId: ProducerID = 0
         public var topics: [WritableTxnMarkerTopicResult] = []
         /// Versions 1+.
@@ -50,19 +38,9 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.producerId = ProducerID(rawValue: try reader.readInt64())
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-                var elements: [WritableTxnMarkerTopicResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try WritableTxnMarkerTopicResult(from: &reader, version: version))
-                }
-                self.topics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topics = try reader.readArray(elementSizeMin: 3, version: version, flexible: flexible)
             if flexible {
                 var tagged = try reader.readTaggedFields()
                 while let tag = try reader.nextTaggedField(&tagged) {
@@ -76,13 +54,9 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.producerId.rawValue)
-            writer.writeCount(self.topics.count, compact: flexible)
-            for element in self.topics {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topics, version: version, flexible: flexible)
             if flexible {
                 var taggedFieldCount: UInt32 = 0
                 if self.fingerprintSum != -1 { taggedFieldCount += 1 }
@@ -96,51 +70,36 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
         }
     }
 
-    public struct WritableTxnMarkerTopicResult: Sendable {
+    public struct WritableTxnMarkerTopicResult: Sendable, ArrayElement {
         public var name: String = ""
         public var partitions: [WritableTxnMarkerPartitionResult] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 6) {
-                var elements: [WritableTxnMarkerPartitionResult] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try WritableTxnMarkerPartitionResult(from: &reader, version: version))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 6, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: flexible)
-            writer.writeCount(self.partitions.count, compact: flexible)
-            for element in self.partitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
         }
     }
 
-    public struct WritableTxnMarkerPartitionResult: Sendable {
+    public struct WritableTxnMarkerPartitionResult: Sendable, ArrayElement {
         public var partitionIndex: PartitionIndex = 0
         public var errorCode: ErrorCode = .noError
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partitionIndex = PartitionIndex(rawValue: try reader.readInt32())
             self.errorCode = ErrorCode(rawValue: try reader.readInt16())
             if flexible {
@@ -148,8 +107,7 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partitionIndex.rawValue)
             writer.writeInt16(self.errorCode.rawValue)
             if flexible {

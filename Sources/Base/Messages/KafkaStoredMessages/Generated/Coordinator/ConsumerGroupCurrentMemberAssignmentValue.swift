@@ -22,26 +22,8 @@ public struct ConsumerGroupCurrentMemberAssignmentValue: KafkaMessage, Equatable
         self.memberEpoch = try reader.readInt32()
         self.previousMemberEpoch = try reader.readInt32()
         self.state = try reader.readInt8()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [TopicPartitions] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicPartitions(from: &reader, version: version))
-            }
-            self.assignedPartitions = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [TopicPartitions] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicPartitions(from: &reader, version: version))
-            }
-            self.partitionsPendingRevocation = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.assignedPartitions = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
+        self.partitionsPendingRevocation = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -50,75 +32,41 @@ public struct ConsumerGroupCurrentMemberAssignmentValue: KafkaMessage, Equatable
         writer.writeInt32(self.memberEpoch)
         writer.writeInt32(self.previousMemberEpoch)
         writer.writeInt8(self.state)
-        writer.writeCount(self.assignedPartitions.count, compact: true)
-        for element in self.assignedPartitions {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.partitionsPendingRevocation.count, compact: true)
-        for element in self.partitionsPendingRevocation {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.assignedPartitions, version: version, flexible: true)
+        writer.writeArray(self.partitionsPendingRevocation, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicPartitions: Sendable, Equatable {
+    public struct TopicPartitions: Sendable, ArrayElement, Equatable {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionIndex] = []
         public var assignmentEpochs: [Int32]? = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             var tagged = try reader.readTaggedFields()
             while let tag = try reader.nextTaggedField(&tagged) {
                 switch tag {
                 case 0:
-                    if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                        var elements: [Int32] = []
-                        elements.reserveCapacity(count)
-                        for _ in 0..<count {
-                            elements.append(try reader.readInt32())
-                        }
-                        self.assignmentEpochs = elements
-                    } else {
-                        self.assignmentEpochs = nil
-                    }
+                    self.assignmentEpochs = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
                 default:
                     try reader.skipTaggedField(tagged)
                 }
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             var taggedFieldCount: UInt32 = 0
             if self.assignmentEpochs?.isEmpty != true { taggedFieldCount += 1 }
             writer.writeUnsignedVarint(taggedFieldCount)
             if self.assignmentEpochs?.isEmpty != true {
                 let start = writer.beginTaggedField(0)
-                if let elements = self.assignmentEpochs {
-                    writer.writeCount(elements.count, compact: true)
-                    for element in elements {
-                        writer.writeInt32(element)
-                    }
-                } else {
-                    writer.writeCount(-1, compact: true)
-                }
+                writer.writeNullableArray(self.assignmentEpochs, version: version, flexible: true)
                 writer.endTaggedField(from: start)
             }
         }

@@ -26,16 +26,7 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage, Equatable {
         self.rackId = try reader.readNullableString(compact: true)
         self.clientId = try reader.readString(compact: true)
         self.clientHost = try reader.readString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.subscribedTopicNames = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.subscribedTopicNames = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
         self.subscribedTopicRegex = try reader.readNullableString(compact: true)
         self.rebalanceTimeoutMs = try reader.readInt32()
         self.serverAssignor = try reader.readNullableString(compact: true)
@@ -43,7 +34,7 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage, Equatable {
         while let tag = try reader.nextTaggedField(&tagged) {
             switch tag {
             case 0:
-                self.classicMemberMetadata = try reader.readUnsignedVarint() == 0 ? nil : ClassicMemberMetadata(from: &reader, version: version)
+                self.classicMemberMetadata = try reader.readUnsignedVarint() == 0 ? nil : ClassicMemberMetadata(from: &reader, version: version, flexible: true)
             default:
                 try reader.skipTaggedField(tagged)
             }
@@ -56,10 +47,7 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage, Equatable {
         writer.writeNullableString(self.rackId, compact: true)
         writer.writeString(self.clientId, compact: true)
         writer.writeString(self.clientHost, compact: true)
-        writer.writeCount(self.subscribedTopicNames.count, compact: true)
-        for element in self.subscribedTopicNames {
-            writer.writeString(element, compact: true)
-        }
+        writer.writeArray(self.subscribedTopicNames, version: version, flexible: true)
         writer.writeNullableString(self.subscribedTopicRegex, compact: true)
         writer.writeInt32(self.rebalanceTimeoutMs)
         writer.writeNullableString(self.serverAssignor, compact: true)
@@ -70,7 +58,7 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage, Equatable {
             let start = writer.beginTaggedField(0)
             if let value = self.classicMemberMetadata {
                 writer.writeUnsignedVarint(1)
-                value.encode(into: &writer, version: version)
+                value.encode(into: &writer, version: version, flexible: true)
             } else {
                 writer.writeUnsignedVarint(0)
             }
@@ -84,44 +72,32 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.sessionTimeoutMs = try reader.readInt32()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [ClassicProtocol] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try ClassicProtocol(from: &reader, version: version))
-                }
-                self.supportedProtocols = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.supportedProtocols = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.sessionTimeoutMs)
-            writer.writeCount(self.supportedProtocols.count, compact: true)
-            for element in self.supportedProtocols {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.supportedProtocols, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct ClassicProtocol: Sendable, Equatable {
+    public struct ClassicProtocol: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var metadata: ByteSlice = .empty
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.metadata = try reader.readBytes(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeBytes(self.metadata, compact: true)
             writer.writeUnsignedVarint(0)

@@ -15,29 +15,17 @@ public struct ConsumerGroupPartitionMetadataValue: KafkaMessage, Equatable {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 23) {
-            var elements: [TopicMetadata] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicMetadata(from: &reader, version: version))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 23, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicMetadata: Sendable, Equatable {
+    public struct TopicMetadata: Sendable, ArrayElement, Equatable {
         public var topicId: TopicID = .zero
         public var topicName: String = ""
         public var numPartitions: Int32 = 0
@@ -45,62 +33,38 @@ public struct ConsumerGroupPartitionMetadataValue: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
             self.topicName = try reader.readString(compact: true)
             self.numPartitions = try reader.readInt32()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-                var elements: [PartitionMetadata] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try PartitionMetadata(from: &reader, version: version))
-                }
-                self.partitionMetadata = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitionMetadata = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
             writer.writeString(self.topicName, compact: true)
             writer.writeInt32(self.numPartitions)
-            writer.writeCount(self.partitionMetadata.count, compact: true)
-            for element in self.partitionMetadata {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.partitionMetadata, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct PartitionMetadata: Sendable, Equatable {
+    public struct PartitionMetadata: Sendable, ArrayElement, Equatable {
         public var partition: PartitionIndex = 0
         public var racks: [String] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.racks = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.racks = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.partition.rawValue)
-            writer.writeCount(self.racks.count, compact: true)
-            for element in self.racks {
-                writer.writeString(element, compact: true)
-            }
+            writer.writeArray(self.racks, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -17,16 +17,7 @@ public struct ConsumerGroupRegularExpressionValue: KafkaMessage, Equatable {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
         self.version = try reader.readInt64()
         self.timestamp = Timestamp(rawValue: try reader.readInt64())
         try reader.skipTaggedFields()
@@ -34,10 +25,7 @@ public struct ConsumerGroupRegularExpressionValue: KafkaMessage, Equatable {
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.topics.count, compact: true)
-        for element in self.topics {
-            writer.writeString(element, compact: true)
-        }
+        writer.writeArray(self.topics, version: version, flexible: true)
         writer.writeInt64(self.version)
         writer.writeInt64(self.timestamp.rawValue)
         writer.writeUnsignedVarint(0)

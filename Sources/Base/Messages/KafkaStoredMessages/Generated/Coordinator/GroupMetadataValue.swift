@@ -29,16 +29,7 @@ public struct GroupMetadataValue: KafkaMessage, Equatable {
         if version >= 2 {
             self.currentStateTimestamp = Timestamp(rawValue: try reader.readInt64())
         }
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 15) {
-            var elements: [MemberMetadata] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try MemberMetadata(from: &reader, version: version))
-            }
-            self.members = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.members = try reader.readArray(elementSizeMin: 15, version: version, flexible: flexible)
         if flexible {
             try reader.skipTaggedFields()
         }
@@ -54,16 +45,13 @@ public struct GroupMetadataValue: KafkaMessage, Equatable {
         if version >= 2 {
             writer.writeInt64(self.currentStateTimestamp.rawValue)
         }
-        writer.writeCount(self.members.count, compact: flexible)
-        for element in self.members {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.members, version: version, flexible: flexible)
         if flexible {
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct MemberMetadata: Sendable, Equatable {
+    public struct MemberMetadata: Sendable, ArrayElement, Equatable {
         public var memberId: String = ""
         /// Versions 3+.
         public var groupInstanceId: String? = nil
@@ -77,8 +65,7 @@ public struct GroupMetadataValue: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 4
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.memberId = try reader.readString(compact: flexible)
             if version >= 3 {
                 self.groupInstanceId = try reader.readNullableString(compact: flexible)
@@ -96,8 +83,7 @@ public struct GroupMetadataValue: KafkaMessage, Equatable {
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 4
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.memberId, compact: flexible)
             if version >= 3 {
                 writer.writeNullableString(self.groupInstanceId, compact: flexible)

@@ -21,16 +21,7 @@ public struct ShareGroupCurrentMemberAssignmentValue: KafkaMessage, Equatable {
         self.memberEpoch = try reader.readInt32()
         self.previousMemberEpoch = try reader.readInt32()
         self.state = try reader.readInt8()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [TopicPartitions] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicPartitions(from: &reader, version: version))
-            }
-            self.assignedPartitions = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.assignedPartitions = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -39,40 +30,25 @@ public struct ShareGroupCurrentMemberAssignmentValue: KafkaMessage, Equatable {
         writer.writeInt32(self.memberEpoch)
         writer.writeInt32(self.previousMemberEpoch)
         writer.writeInt8(self.state)
-        writer.writeCount(self.assignedPartitions.count, compact: true)
-        for element in self.assignedPartitions {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.assignedPartitions, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicPartitions: Sendable, Equatable {
+    public struct TopicPartitions: Sendable, ArrayElement, Equatable {
         public var topicId: TopicID = .zero
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

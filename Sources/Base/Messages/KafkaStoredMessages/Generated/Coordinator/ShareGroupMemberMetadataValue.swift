@@ -20,16 +20,7 @@ public struct ShareGroupMemberMetadataValue: KafkaMessage, Equatable {
         self.rackId = try reader.readNullableString(compact: true)
         self.clientId = try reader.readString(compact: true)
         self.clientHost = try reader.readString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.subscribedTopicNames = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.subscribedTopicNames = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -38,10 +29,7 @@ public struct ShareGroupMemberMetadataValue: KafkaMessage, Equatable {
         writer.writeNullableString(self.rackId, compact: true)
         writer.writeString(self.clientId, compact: true)
         writer.writeString(self.clientHost, compact: true)
-        writer.writeCount(self.subscribedTopicNames.count, compact: true)
-        for element in self.subscribedTopicNames {
-            writer.writeString(element, compact: true)
-        }
+        writer.writeArray(self.subscribedTopicNames, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 }

@@ -17,103 +17,55 @@ public struct ShareGroupStatePartitionMetadataValue: KafkaMessage, Equatable {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 19) {
-            var elements: [TopicPartitionsInfo] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicPartitionsInfo(from: &reader, version: version))
-            }
-            self.initializingTopics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 19) {
-            var elements: [TopicPartitionsInfo] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicPartitionsInfo(from: &reader, version: version))
-            }
-            self.initializedTopics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 18) {
-            var elements: [TopicInfo] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TopicInfo(from: &reader, version: version))
-            }
-            self.deletingTopics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.initializingTopics = try reader.readArray(elementSizeMin: 19, version: version, flexible: true)
+        self.initializedTopics = try reader.readArray(elementSizeMin: 19, version: version, flexible: true)
+        self.deletingTopics = try reader.readArray(elementSizeMin: 18, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.initializingTopics.count, compact: true)
-        for element in self.initializingTopics {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.initializedTopics.count, compact: true)
-        for element in self.initializedTopics {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.deletingTopics.count, compact: true)
-        for element in self.deletingTopics {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.initializingTopics, version: version, flexible: true)
+        writer.writeArray(self.initializedTopics, version: version, flexible: true)
+        writer.writeArray(self.deletingTopics, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TopicPartitionsInfo: Sendable, Equatable {
+    public struct TopicPartitionsInfo: Sendable, ArrayElement, Equatable {
         public var topicId: TopicID = .zero
         public var topicName: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
             self.topicName = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
             writer.writeString(self.topicName, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicInfo: Sendable, Equatable {
+    public struct TopicInfo: Sendable, ArrayElement, Equatable {
         public var topicId: TopicID = .zero
         public var topicName: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topicId = TopicID(try reader.readUUID())
             self.topicName = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeUUID(self.topicId.uuid)
             writer.writeString(self.topicName, compact: true)
             writer.writeUnsignedVarint(0)

@@ -28,16 +28,7 @@ public struct ShareSnapshotValue: KafkaMessage, Equatable {
         self.startOffset = Offset(rawValue: try reader.readInt64())
         self.createTimestamp = Timestamp(rawValue: try reader.readInt64())
         self.writeTimestamp = Timestamp(rawValue: try reader.readInt64())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 20) {
-            var elements: [StateBatch] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try StateBatch(from: &reader, version: version))
-            }
-            self.stateBatches = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.stateBatches = try reader.readArray(elementSizeMin: 20, version: version, flexible: true)
         var tagged = try reader.readTaggedFields()
         while let tag = try reader.nextTaggedField(&tagged) {
             switch tag {
@@ -57,10 +48,7 @@ public struct ShareSnapshotValue: KafkaMessage, Equatable {
         writer.writeInt64(self.startOffset.rawValue)
         writer.writeInt64(self.createTimestamp.rawValue)
         writer.writeInt64(self.writeTimestamp.rawValue)
-        writer.writeCount(self.stateBatches.count, compact: true)
-        for element in self.stateBatches {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.stateBatches, version: version, flexible: true)
         var taggedFieldCount: UInt32 = 0
         if self.deliveryCompleteCount != -1 { taggedFieldCount += 1 }
         writer.writeUnsignedVarint(taggedFieldCount)
@@ -71,7 +59,7 @@ public struct ShareSnapshotValue: KafkaMessage, Equatable {
         }
     }
 
-    public struct StateBatch: Sendable, Equatable {
+    public struct StateBatch: Sendable, ArrayElement, Equatable {
         public var firstOffset: Offset = 0
         public var lastOffset: Offset = 0
         public var deliveryState: Int8 = 0
@@ -79,7 +67,7 @@ public struct ShareSnapshotValue: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.firstOffset = Offset(rawValue: try reader.readInt64())
             self.lastOffset = Offset(rawValue: try reader.readInt64())
             self.deliveryState = try reader.readInt8()
@@ -87,7 +75,7 @@ public struct ShareSnapshotValue: KafkaMessage, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.firstOffset.rawValue)
             writer.writeInt64(self.lastOffset.rawValue)
             writer.writeInt8(self.deliveryState)

@@ -26,66 +26,12 @@ public struct StreamsGroupCurrentMemberAssignmentValue: KafkaMessage, Equatable 
         self.memberEpoch = try reader.readInt32()
         self.previousMemberEpoch = try reader.readInt32()
         self.state = try reader.readInt8()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.activeTasks = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.standbyTasks = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.warmupTasks = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.activeTasksPendingRevocation = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.standbyTasksPendingRevocation = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.warmupTasksPendingRevocation = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.activeTasks = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+        self.standbyTasks = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+        self.warmupTasks = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+        self.activeTasksPendingRevocation = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+        self.standbyTasksPendingRevocation = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+        self.warmupTasksPendingRevocation = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -94,91 +40,45 @@ public struct StreamsGroupCurrentMemberAssignmentValue: KafkaMessage, Equatable 
         writer.writeInt32(self.memberEpoch)
         writer.writeInt32(self.previousMemberEpoch)
         writer.writeInt8(self.state)
-        writer.writeCount(self.activeTasks.count, compact: true)
-        for element in self.activeTasks {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.standbyTasks.count, compact: true)
-        for element in self.standbyTasks {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.warmupTasks.count, compact: true)
-        for element in self.warmupTasks {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.activeTasksPendingRevocation.count, compact: true)
-        for element in self.activeTasksPendingRevocation {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.standbyTasksPendingRevocation.count, compact: true)
-        for element in self.standbyTasksPendingRevocation {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.warmupTasksPendingRevocation.count, compact: true)
-        for element in self.warmupTasksPendingRevocation {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.activeTasks, version: version, flexible: true)
+        writer.writeArray(self.standbyTasks, version: version, flexible: true)
+        writer.writeArray(self.warmupTasks, version: version, flexible: true)
+        writer.writeArray(self.activeTasksPendingRevocation, version: version, flexible: true)
+        writer.writeArray(self.standbyTasksPendingRevocation, version: version, flexible: true)
+        writer.writeArray(self.warmupTasksPendingRevocation, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TaskIds: Sendable, Equatable {
+    public struct TaskIds: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var partitions: [PartitionIndex] = []
         public var assignmentEpochs: [Int32]? = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             var tagged = try reader.readTaggedFields()
             while let tag = try reader.nextTaggedField(&tagged) {
                 switch tag {
                 case 0:
-                    if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                        var elements: [Int32] = []
-                        elements.reserveCapacity(count)
-                        for _ in 0..<count {
-                            elements.append(try reader.readInt32())
-                        }
-                        self.assignmentEpochs = elements
-                    } else {
-                        self.assignmentEpochs = nil
-                    }
+                    self.assignmentEpochs = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
                 default:
                     try reader.skipTaggedField(tagged)
                 }
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             var taggedFieldCount: UInt32 = 0
             if self.assignmentEpochs?.isEmpty != true { taggedFieldCount += 1 }
             writer.writeUnsignedVarint(taggedFieldCount)
             if self.assignmentEpochs?.isEmpty != true {
                 let start = writer.beginTaggedField(0)
-                if let elements = self.assignmentEpochs {
-                    writer.writeCount(elements.count, compact: true)
-                    for element in elements {
-                        writer.writeInt32(element)
-                    }
-                } else {
-                    writer.writeCount(-1, compact: true)
-                }
+                writer.writeNullableArray(self.assignmentEpochs, version: version, flexible: true)
                 writer.endTaggedField(from: start)
             }
         }

@@ -29,17 +29,8 @@ public struct StreamsGroupMemberMetadataValue: KafkaMessage, Equatable {
         self.rebalanceTimeoutMs = try reader.readInt32()
         self.topologyEpoch = try reader.readInt32()
         self.processId = try reader.readString(compact: true)
-        self.userEndpoint = try reader.readInt8() < 0 ? nil : Endpoint(from: &reader, version: version)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [KeyValue] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try KeyValue(from: &reader, version: version))
-            }
-            self.clientTags = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.userEndpoint = try reader.readInt8() < 0 ? nil : Endpoint(from: &reader, version: version, flexible: true)
+        self.clientTags = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -54,14 +45,11 @@ public struct StreamsGroupMemberMetadataValue: KafkaMessage, Equatable {
         writer.writeString(self.processId, compact: true)
         if let value = self.userEndpoint {
             writer.writeInt8(1)
-            value.encode(into: &writer, version: version)
+            value.encode(into: &writer, version: version, flexible: true)
         } else {
             writer.writeInt8(-1)
         }
-        writer.writeCount(self.clientTags.count, compact: true)
-        for element in self.clientTags {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.clientTags, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
@@ -71,32 +59,32 @@ public struct StreamsGroupMemberMetadataValue: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct KeyValue: Sendable, Equatable {
+    public struct KeyValue: Sendable, ArrayElement, Equatable {
         public var key: String = ""
         public var value: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.key = try reader.readString(compact: true)
             self.value = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.key, compact: true)
             writer.writeString(self.value, compact: true)
             writer.writeUnsignedVarint(0)

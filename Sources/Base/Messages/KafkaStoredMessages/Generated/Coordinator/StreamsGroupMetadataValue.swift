@@ -27,16 +27,7 @@ public struct StreamsGroupMetadataValue: KafkaMessage, Equatable {
             case 0:
                 self.validatedTopologyEpoch = try reader.readInt32()
             case 1:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                    var elements: [LastAssignmentConfig] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try LastAssignmentConfig(from: &reader, version: version))
-                    }
-                    self.lastAssignmentConfigs = elements
-                } else {
-                    self.lastAssignmentConfigs = nil
-                }
+                self.lastAssignmentConfigs = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: true)
             case 2:
                 self.storedDescriptionTopologyEpoch = try reader.readInt32()
             case 3:
@@ -64,14 +55,7 @@ public struct StreamsGroupMetadataValue: KafkaMessage, Equatable {
         }
         if self.lastAssignmentConfigs?.isEmpty != true {
             let start = writer.beginTaggedField(1)
-            if let elements = self.lastAssignmentConfigs {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    element.encode(into: &writer, version: version)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.lastAssignmentConfigs, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if self.storedDescriptionTopologyEpoch != -1 {
@@ -86,19 +70,19 @@ public struct StreamsGroupMetadataValue: KafkaMessage, Equatable {
         }
     }
 
-    public struct LastAssignmentConfig: Sendable, Equatable {
+    public struct LastAssignmentConfig: Sendable, ArrayElement, Equatable {
         public var key: String = ""
         public var value: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.key = try reader.readString(compact: true)
             self.value = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.key, compact: true)
             writer.writeString(self.value, compact: true)
             writer.writeUnsignedVarint(0)

@@ -17,83 +17,35 @@ public struct StreamsGroupTargetAssignmentMemberValue: KafkaMessage, Equatable {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.activeTasks = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.standbyTasks = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [TaskIds] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try TaskIds(from: &reader, version: version))
-            }
-            self.warmupTasks = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.activeTasks = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+        self.standbyTasks = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
+        self.warmupTasks = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.activeTasks.count, compact: true)
-        for element in self.activeTasks {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.standbyTasks.count, compact: true)
-        for element in self.standbyTasks {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.warmupTasks.count, compact: true)
-        for element in self.warmupTasks {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.activeTasks, version: version, flexible: true)
+        writer.writeArray(self.standbyTasks, version: version, flexible: true)
+        writer.writeArray(self.warmupTasks, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct TaskIds: Sendable, Equatable {
+    public struct TaskIds: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
-            writer.writeCount(self.partitions.count, compact: true)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -16,30 +16,18 @@ public struct StreamsGroupTopologyValue: KafkaMessage, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.epoch = try reader.readInt32()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 8) {
-            var elements: [Subtopology] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try Subtopology(from: &reader, version: version))
-            }
-            self.subtopologies = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.subtopologies = try reader.readArray(elementSizeMin: 8, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.epoch)
-        writer.writeCount(self.subtopologies.count, compact: true)
-        for element in self.subtopologies {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.subtopologies, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct Subtopology: Sendable, Equatable {
+    public struct Subtopology: Sendable, ArrayElement, Equatable {
         public var subtopologyId: String = ""
         public var sourceTopics: [String] = []
         public var sourceTopicRegex: [String] = []
@@ -50,179 +38,71 @@ public struct StreamsGroupTopologyValue: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.subtopologyId = try reader.readString(compact: true)
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.sourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.sourceTopicRegex = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 9) {
-                var elements: [TopicInfo] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicInfo(from: &reader, version: version))
-                }
-                self.stateChangelogTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-                var elements: [String] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readString(compact: true))
-                }
-                self.repartitionSinkTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 9) {
-                var elements: [TopicInfo] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicInfo(from: &reader, version: version))
-                }
-                self.repartitionSourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                var elements: [CopartitionGroup] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try CopartitionGroup(from: &reader, version: version))
-                }
-                self.copartitionGroups = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.sourceTopics = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.sourceTopicRegex = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.stateChangelogTopics = try reader.readArray(elementSizeMin: 9, version: version, flexible: true)
+            self.repartitionSinkTopics = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
+            self.repartitionSourceTopics = try reader.readArray(elementSizeMin: 9, version: version, flexible: true)
+            self.copartitionGroups = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.subtopologyId, compact: true)
-            writer.writeCount(self.sourceTopics.count, compact: true)
-            for element in self.sourceTopics {
-                writer.writeString(element, compact: true)
-            }
-            writer.writeCount(self.sourceTopicRegex.count, compact: true)
-            for element in self.sourceTopicRegex {
-                writer.writeString(element, compact: true)
-            }
-            writer.writeCount(self.stateChangelogTopics.count, compact: true)
-            for element in self.stateChangelogTopics {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.repartitionSinkTopics.count, compact: true)
-            for element in self.repartitionSinkTopics {
-                writer.writeString(element, compact: true)
-            }
-            writer.writeCount(self.repartitionSourceTopics.count, compact: true)
-            for element in self.repartitionSourceTopics {
-                element.encode(into: &writer, version: version)
-            }
-            writer.writeCount(self.copartitionGroups.count, compact: true)
-            for element in self.copartitionGroups {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.sourceTopics, version: version, flexible: true)
+            writer.writeArray(self.sourceTopicRegex, version: version, flexible: true)
+            writer.writeArray(self.stateChangelogTopics, version: version, flexible: true)
+            writer.writeArray(self.repartitionSinkTopics, version: version, flexible: true)
+            writer.writeArray(self.repartitionSourceTopics, version: version, flexible: true)
+            writer.writeArray(self.copartitionGroups, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct CopartitionGroup: Sendable, Equatable {
+    public struct CopartitionGroup: Sendable, ArrayElement, Equatable {
         public var sourceTopics: [Int16] = []
         public var sourceTopicRegex: [Int16] = []
         public var repartitionSourceTopics: [Int16] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
-                var elements: [Int16] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readInt16())
-                }
-                self.sourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
-                var elements: [Int16] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readInt16())
-                }
-                self.sourceTopicRegex = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 2) {
-                var elements: [Int16] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readInt16())
-                }
-                self.repartitionSourceTopics = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.sourceTopics = try reader.readArray(elementSizeMin: 2, version: version, flexible: true)
+            self.sourceTopicRegex = try reader.readArray(elementSizeMin: 2, version: version, flexible: true)
+            self.repartitionSourceTopics = try reader.readArray(elementSizeMin: 2, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            writer.writeCount(self.sourceTopics.count, compact: true)
-            for element in self.sourceTopics {
-                writer.writeInt16(element)
-            }
-            writer.writeCount(self.sourceTopicRegex.count, compact: true)
-            for element in self.sourceTopicRegex {
-                writer.writeInt16(element)
-            }
-            writer.writeCount(self.repartitionSourceTopics.count, compact: true)
-            for element in self.repartitionSourceTopics {
-                writer.writeInt16(element)
-            }
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            writer.writeArray(self.sourceTopics, version: version, flexible: true)
+            writer.writeArray(self.sourceTopicRegex, version: version, flexible: true)
+            writer.writeArray(self.repartitionSourceTopics, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicConfig: Sendable, Equatable {
+    public struct TopicConfig: Sendable, ArrayElement, Equatable {
         public var key: String = ""
         public var value: String = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.key = try reader.readString(compact: true)
             self.value = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.key, compact: true)
             writer.writeString(self.value, compact: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct TopicInfo: Sendable, Equatable {
+    public struct TopicInfo: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var partitions: Int32 = 0
         public var replicationFactor: Int16 = 0
@@ -230,31 +110,19 @@ public struct StreamsGroupTopologyValue: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.partitions = try reader.readInt32()
             self.replicationFactor = try reader.readInt16()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-                var elements: [TopicConfig] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicConfig(from: &reader, version: version))
-                }
-                self.topicConfigs = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.topicConfigs = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt32(self.partitions)
             writer.writeInt16(self.replicationFactor)
-            writer.writeCount(self.topicConfigs.count, compact: true)
-            for element in self.topicConfigs {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.topicConfigs, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }

@@ -36,16 +36,7 @@ public struct TransactionLogValue: KafkaMessage, Equatable {
         self.producerEpoch = ProducerEpoch(rawValue: try reader.readInt16())
         self.transactionTimeoutMs = try reader.readInt32()
         self.transactionStatus = try reader.readInt8()
-        if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 3) {
-            var elements: [PartitionsSchema] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try PartitionsSchema(from: &reader, version: version))
-            }
-            self.transactionPartitions = elements
-        } else {
-            self.transactionPartitions = nil
-        }
+        self.transactionPartitions = try reader.readNullableArray(elementSizeMin: 3, version: version, flexible: flexible)
         self.transactionLastUpdateTimestampMs = try reader.readInt64()
         self.transactionStartTimestampMs = try reader.readInt64()
         if flexible {
@@ -76,14 +67,7 @@ public struct TransactionLogValue: KafkaMessage, Equatable {
         writer.writeInt16(self.producerEpoch.rawValue)
         writer.writeInt32(self.transactionTimeoutMs)
         writer.writeInt8(self.transactionStatus)
-        if let elements = self.transactionPartitions {
-            writer.writeCount(elements.count, compact: flexible)
-            for element in elements {
-                element.encode(into: &writer, version: version)
-            }
-        } else {
-            writer.writeCount(-1, compact: flexible)
-        }
+        writer.writeNullableArray(self.transactionPartitions, version: version, flexible: flexible)
         writer.writeInt64(self.transactionLastUpdateTimestampMs)
         writer.writeInt64(self.transactionStartTimestampMs)
         if flexible {
@@ -122,37 +106,23 @@ public struct TransactionLogValue: KafkaMessage, Equatable {
         }
     }
 
-    public struct PartitionsSchema: Sendable, Equatable {
+    public struct PartitionsSchema: Sendable, ArrayElement, Equatable {
         public var topic: String = ""
         public var partitionIds: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            let flexible = version >= 1
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topic = try reader.readString(compact: flexible)
-            if let count = try reader.readArrayCount(compact: flexible, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitionIds = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitionIds = try reader.readArray(elementSizeMin: 4, version: version, flexible: flexible)
             if flexible {
                 try reader.skipTaggedFields()
             }
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            let flexible = version >= 1
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topic, compact: flexible)
-            writer.writeCount(self.partitionIds.count, compact: flexible)
-            for element in self.partitionIds {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitionIds, version: version, flexible: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }

@@ -21,28 +21,10 @@ public struct ConsumerProtocolSubscription: KafkaMessage, Equatable {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: false, elementSizeMin: 2) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: false))
-            }
-            self.topics = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.topics = try reader.readArray(elementSizeMin: 2, version: version, flexible: false)
         self.userData = try reader.readNullableBytes(compact: false)
         if version >= 1 {
-            if let count = try reader.readArrayCount(compact: false, elementSizeMin: 6) {
-                var elements: [TopicPartition] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try TopicPartition(from: &reader, version: version))
-                }
-                self.ownedPartitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.ownedPartitions = try reader.readArray(elementSizeMin: 6, version: version, flexible: false)
         }
         if version >= 2 {
             self.generationId = try reader.readInt32()
@@ -54,16 +36,10 @@ public struct ConsumerProtocolSubscription: KafkaMessage, Equatable {
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.topics.count, compact: false)
-        for element in self.topics {
-            writer.writeString(element, compact: false)
-        }
+        writer.writeArray(self.topics, version: version, flexible: false)
         writer.writeNullableBytes(self.userData, compact: false)
         if version >= 1 {
-            writer.writeCount(self.ownedPartitions.count, compact: false)
-            for element in self.ownedPartitions {
-                element.encode(into: &writer, version: version)
-            }
+            writer.writeArray(self.ownedPartitions, version: version, flexible: false)
         }
         if version >= 2 {
             writer.writeInt32(self.generationId)
@@ -73,32 +49,20 @@ public struct ConsumerProtocolSubscription: KafkaMessage, Equatable {
         }
     }
 
-    public struct TopicPartition: Sendable, Equatable {
+    public struct TopicPartition: Sendable, ArrayElement, Equatable {
         public var topic: String = ""
         public var partitions: [PartitionIndex] = []
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.topic = try reader.readString(compact: false)
-            if let count = try reader.readArrayCount(compact: false, elementSizeMin: 4) {
-                var elements: [PartitionIndex] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(PartitionIndex(rawValue: try reader.readInt32()))
-                }
-                self.partitions = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.partitions = try reader.readArray(elementSizeMin: 4, version: version, flexible: false)
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.topic, compact: false)
-            writer.writeCount(self.partitions.count, compact: false)
-            for element in self.partitions {
-                writer.writeInt32(element.rawValue)
-            }
+            writer.writeArray(self.partitions, version: version, flexible: false)
         }
     }
 }

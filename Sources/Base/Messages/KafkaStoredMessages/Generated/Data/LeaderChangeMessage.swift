@@ -19,26 +19,8 @@ public struct LeaderChangeMessage: KafkaMessage, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.version = try reader.readInt16()
         self.leaderId = NodeID(rawValue: try reader.readInt32())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
-            var elements: [Voter] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try Voter(from: &reader, version: version))
-            }
-            self.voters = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
-            var elements: [Voter] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try Voter(from: &reader, version: version))
-            }
-            self.grantingVoters = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.voters = try reader.readArray(elementSizeMin: 5, version: version, flexible: true)
+        self.grantingVoters = try reader.readArray(elementSizeMin: 5, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -46,25 +28,19 @@ public struct LeaderChangeMessage: KafkaMessage, Equatable {
         precondition(Self.validVersions.contains(version))
         writer.writeInt16(self.version)
         writer.writeInt32(self.leaderId.rawValue)
-        writer.writeCount(self.voters.count, compact: true)
-        for element in self.voters {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.grantingVoters.count, compact: true)
-        for element in self.grantingVoters {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.voters, version: version, flexible: true)
+        writer.writeArray(self.grantingVoters, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct Voter: Sendable, Equatable {
+    public struct Voter: Sendable, ArrayElement, Equatable {
         public var voterId: NodeID = 0
         /// Versions 1+.
         public var voterDirectoryId: KafkaUUID = .zero
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.voterId = NodeID(rawValue: try reader.readInt32())
             if version >= 1 {
                 self.voterDirectoryId = try reader.readUUID()
@@ -72,7 +48,7 @@ public struct LeaderChangeMessage: KafkaMessage, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.voterId.rawValue)
             if version >= 1 {
                 writer.writeUUID(self.voterDirectoryId)

@@ -16,28 +16,16 @@ public struct ProducerSnapshot: KafkaMessage, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.crc = try reader.readUInt32()
-        if let count = try reader.readArrayCount(compact: false, elementSizeMin: 46) {
-            var elements: [ProducerEntry] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ProducerEntry(from: &reader, version: version))
-            }
-            self.producerEntries = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.producerEntries = try reader.readArray(elementSizeMin: 46, version: version, flexible: false)
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeUInt32(self.crc)
-        writer.writeCount(self.producerEntries.count, compact: false)
-        for element in self.producerEntries {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.producerEntries, version: version, flexible: false)
     }
 
-    public struct ProducerEntry: Sendable, Equatable {
+    public struct ProducerEntry: Sendable, ArrayElement, Equatable {
         public var producerId: ProducerID = 0
         public var epoch: ProducerEpoch = 0
         public var lastSequence: Int32 = 0
@@ -49,7 +37,7 @@ public struct ProducerSnapshot: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.producerId = ProducerID(rawValue: try reader.readInt64())
             self.epoch = ProducerEpoch(rawValue: try reader.readInt16())
             self.lastSequence = try reader.readInt32()
@@ -60,7 +48,7 @@ public struct ProducerSnapshot: KafkaMessage, Equatable {
             self.currentTxnFirstOffset = Offset(rawValue: try reader.readInt64())
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt64(self.producerId.rawValue)
             writer.writeInt16(self.epoch.rawValue)
             writer.writeInt32(self.lastSequence)

@@ -35,16 +35,7 @@ public struct QuorumStateData: KafkaMessage, Equatable {
         }
         if version == 0 {
             self.appliedOffset = Offset(rawValue: try reader.readInt64())
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
-                var elements: [Voter] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try Voter(from: &reader, version: version))
-                }
-                self.currentVoters = elements
-            } else {
-                self.currentVoters = nil
-            }
+            self.currentVoters = try reader.readNullableArray(elementSizeMin: 5, version: version, flexible: true)
         }
         try reader.skipTaggedFields()
     }
@@ -62,29 +53,22 @@ public struct QuorumStateData: KafkaMessage, Equatable {
         }
         if version == 0 {
             writer.writeInt64(self.appliedOffset.rawValue)
-            if let elements = self.currentVoters {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    element.encode(into: &writer, version: version)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.currentVoters, version: version, flexible: true)
         }
         writer.writeUnsignedVarint(0)
     }
 
-    public struct Voter: Sendable, Equatable {
+    public struct Voter: Sendable, ArrayElement, Equatable {
         public var voterId: NodeID = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.voterId = NodeID(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.voterId.rawValue)
             writer.writeUnsignedVarint(0)
         }

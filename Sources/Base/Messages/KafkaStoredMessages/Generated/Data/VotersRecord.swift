@@ -16,30 +16,18 @@ public struct VotersRecord: KafkaMessage, Equatable {
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.version = try reader.readInt16()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 27) {
-            var elements: [Voter] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try Voter(from: &reader, version: version))
-            }
-            self.voters = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.voters = try reader.readArray(elementSizeMin: 27, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
         writer.writeInt16(self.version)
-        writer.writeCount(self.voters.count, compact: true)
-        for element in self.voters {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.voters, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct Voter: Sendable, Equatable {
+    public struct Voter: Sendable, ArrayElement, Equatable {
         public var voterId: NodeID = 0
         public var voterDirectoryId: KafkaUUID = .zero
         public var endpoints: [Endpoint] = []
@@ -47,50 +35,38 @@ public struct VotersRecord: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.voterId = NodeID(rawValue: try reader.readInt32())
             self.voterDirectoryId = try reader.readUUID()
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 5) {
-                var elements: [Endpoint] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try Endpoint(from: &reader, version: version))
-                }
-                self.endpoints = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
-            self.kRaftVersionFeature = try KRaftVersionFeature(from: &reader, version: version)
+            self.endpoints = try reader.readArray(elementSizeMin: 5, version: version, flexible: true)
+            self.kRaftVersionFeature = try KRaftVersionFeature(from: &reader, version: version, flexible: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.voterId.rawValue)
             writer.writeUUID(self.voterDirectoryId)
-            writer.writeCount(self.endpoints.count, compact: true)
-            for element in self.endpoints {
-                element.encode(into: &writer, version: version)
-            }
-            self.kRaftVersionFeature.encode(into: &writer, version: version)
+            writer.writeArray(self.endpoints, version: version, flexible: true)
+            self.kRaftVersionFeature.encode(into: &writer, version: version, flexible: true)
             writer.writeUnsignedVarint(0)
         }
     }
 
-    public struct Endpoint: Sendable, Equatable {
+    public struct Endpoint: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var host: String = ""
         public var port: UInt16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
@@ -104,13 +80,13 @@ public struct VotersRecord: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.minSupportedVersion = try reader.readInt16()
             self.maxSupportedVersion = try reader.readInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt16(self.minSupportedVersion)
             writer.writeInt16(self.maxSupportedVersion)
             writer.writeUnsignedVarint(0)

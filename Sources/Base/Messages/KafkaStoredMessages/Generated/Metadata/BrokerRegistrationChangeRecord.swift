@@ -33,27 +33,9 @@ public struct BrokerRegistrationChangeRecord: KafkaMessage, Equatable {
             case 1 where version >= 1:
                 self.inControlledShutdown = try reader.readInt8()
             case 2 where version >= 2:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 16) {
-                    var elements: [KafkaUUID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try reader.readUUID())
-                    }
-                    self.logDirs = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.logDirs = try reader.readArray(elementSizeMin: 16, version: version, flexible: true)
             case 3 where version >= 3:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 16) {
-                    var elements: [KafkaUUID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try reader.readUUID())
-                    }
-                    self.cordonedLogDirs = elements
-                } else {
-                    self.cordonedLogDirs = nil
-                }
+                self.cordonedLogDirs = try reader.readNullableArray(elementSizeMin: 16, version: version, flexible: true)
             default:
                 try reader.skipTaggedField(tagged)
             }
@@ -82,22 +64,12 @@ public struct BrokerRegistrationChangeRecord: KafkaMessage, Equatable {
         }
         if version >= 2 && !self.logDirs.isEmpty {
             let start = writer.beginTaggedField(2)
-            writer.writeCount(self.logDirs.count, compact: true)
-            for element in self.logDirs {
-                writer.writeUUID(element)
-            }
+            writer.writeArray(self.logDirs, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if version >= 3 && self.cordonedLogDirs != nil {
             let start = writer.beginTaggedField(3)
-            if let elements = self.cordonedLogDirs {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeUUID(element)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.cordonedLogDirs, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
     }

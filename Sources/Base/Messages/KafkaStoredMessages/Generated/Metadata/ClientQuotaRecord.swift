@@ -17,16 +17,7 @@ public struct ClientQuotaRecord: KafkaMessage, Equatable {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 3) {
-            var elements: [EntityData] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try EntityData(from: &reader, version: version))
-            }
-            self.entity = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.entity = try reader.readArray(elementSizeMin: 3, version: version, flexible: true)
         self.key = try reader.readString(compact: true)
         self.value = try reader.readFloat64()
         self.remove = try reader.readBoolean()
@@ -35,29 +26,26 @@ public struct ClientQuotaRecord: KafkaMessage, Equatable {
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        writer.writeCount(self.entity.count, compact: true)
-        for element in self.entity {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.entity, version: version, flexible: true)
         writer.writeString(self.key, compact: true)
         writer.writeFloat64(self.value)
         writer.writeBoolean(self.remove)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct EntityData: Sendable, Equatable {
+    public struct EntityData: Sendable, ArrayElement, Equatable {
         public var entityType: String = ""
         public var entityName: String? = ""
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.entityType = try reader.readString(compact: true)
             self.entityName = try reader.readNullableString(compact: true)
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.entityType, compact: true)
             writer.writeNullableString(self.entityName, compact: true)
             writer.writeUnsignedVarint(0)

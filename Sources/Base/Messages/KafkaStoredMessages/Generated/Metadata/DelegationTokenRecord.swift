@@ -23,16 +23,7 @@ public struct DelegationTokenRecord: KafkaMessage, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.owner = try reader.readString(compact: true)
         self.requester = try reader.readString(compact: true)
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 1) {
-            var elements: [String] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try reader.readString(compact: true))
-            }
-            self.renewers = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.renewers = try reader.readArray(elementSizeMin: 1, version: version, flexible: true)
         self.issueTimestamp = Timestamp(rawValue: try reader.readInt64())
         self.maxTimestamp = Timestamp(rawValue: try reader.readInt64())
         self.expirationTimestamp = Timestamp(rawValue: try reader.readInt64())
@@ -44,10 +35,7 @@ public struct DelegationTokenRecord: KafkaMessage, Equatable {
         precondition(Self.validVersions.contains(version))
         writer.writeString(self.owner, compact: true)
         writer.writeString(self.requester, compact: true)
-        writer.writeCount(self.renewers.count, compact: true)
-        for element in self.renewers {
-            writer.writeString(element, compact: true)
-        }
+        writer.writeArray(self.renewers, version: version, flexible: true)
         writer.writeInt64(self.issueTimestamp.rawValue)
         writer.writeInt64(self.maxTimestamp.rawValue)
         writer.writeInt64(self.expirationTimestamp.rawValue)

@@ -34,86 +34,23 @@ public struct PartitionChangeRecord: KafkaMessage, Equatable {
         while let tag = try reader.nextTaggedField(&tagged) {
             switch tag {
             case 0:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.isr = elements
-                } else {
-                    self.isr = nil
-                }
+                self.isr = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
             case 1:
                 self.leader = NodeID(rawValue: try reader.readInt32())
             case 2:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.replicas = elements
-                } else {
-                    self.replicas = nil
-                }
+                self.replicas = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
             case 3:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.removingReplicas = elements
-                } else {
-                    self.removingReplicas = nil
-                }
+                self.removingReplicas = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
             case 4:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.addingReplicas = elements
-                } else {
-                    self.addingReplicas = nil
-                }
+                self.addingReplicas = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
             case 5:
                 self.leaderRecoveryState = try reader.readInt8()
             case 6 where version >= 2:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.eligibleLeaderReplicas = elements
-                } else {
-                    self.eligibleLeaderReplicas = nil
-                }
+                self.eligibleLeaderReplicas = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
             case 7 where version >= 2:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.lastKnownElr = elements
-                } else {
-                    self.lastKnownElr = nil
-                }
+                self.lastKnownElr = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
             case 8 where version >= 1:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 16) {
-                    var elements: [KafkaUUID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try reader.readUUID())
-                    }
-                    self.directories = elements
-                } else {
-                    self.directories = nil
-                }
+                self.directories = try reader.readNullableArray(elementSizeMin: 16, version: version, flexible: true)
             default:
                 try reader.skipTaggedField(tagged)
             }
@@ -137,14 +74,7 @@ public struct PartitionChangeRecord: KafkaMessage, Equatable {
         writer.writeUnsignedVarint(taggedFieldCount)
         if self.isr != nil {
             let start = writer.beginTaggedField(0)
-            if let elements = self.isr {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.isr, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if self.leader != -2 {
@@ -154,38 +84,17 @@ public struct PartitionChangeRecord: KafkaMessage, Equatable {
         }
         if self.replicas != nil {
             let start = writer.beginTaggedField(2)
-            if let elements = self.replicas {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.replicas, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if self.removingReplicas != nil {
             let start = writer.beginTaggedField(3)
-            if let elements = self.removingReplicas {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.removingReplicas, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if self.addingReplicas != nil {
             let start = writer.beginTaggedField(4)
-            if let elements = self.addingReplicas {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.addingReplicas, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if self.leaderRecoveryState != -1 {
@@ -195,38 +104,17 @@ public struct PartitionChangeRecord: KafkaMessage, Equatable {
         }
         if version >= 2 && self.eligibleLeaderReplicas != nil {
             let start = writer.beginTaggedField(6)
-            if let elements = self.eligibleLeaderReplicas {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.eligibleLeaderReplicas, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if version >= 2 && self.lastKnownElr != nil {
             let start = writer.beginTaggedField(7)
-            if let elements = self.lastKnownElr {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.lastKnownElr, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if version >= 1 && self.directories != nil {
             let start = writer.beginTaggedField(8)
-            if let elements = self.directories {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeUUID(element)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.directories, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
     }

@@ -32,60 +32,15 @@ public struct PartitionRecord: KafkaMessage, Equatable {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
         self.partitionId = PartitionIndex(rawValue: try reader.readInt32())
         self.topicId = TopicID(try reader.readUUID())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-            var elements: [NodeID] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(NodeID(rawValue: try reader.readInt32()))
-            }
-            self.replicas = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-            var elements: [NodeID] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(NodeID(rawValue: try reader.readInt32()))
-            }
-            self.isr = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-            var elements: [NodeID] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(NodeID(rawValue: try reader.readInt32()))
-            }
-            self.removingReplicas = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-            var elements: [NodeID] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(NodeID(rawValue: try reader.readInt32()))
-            }
-            self.addingReplicas = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.replicas = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
+        self.isr = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
+        self.removingReplicas = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
+        self.addingReplicas = try reader.readArray(elementSizeMin: 4, version: version, flexible: true)
         self.leader = NodeID(rawValue: try reader.readInt32())
         self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
         self.partitionEpoch = PartitionEpoch(rawValue: try reader.readInt32())
         if version >= 1 {
-            if let count = try reader.readArrayCount(compact: true, elementSizeMin: 16) {
-                var elements: [KafkaUUID] = []
-                elements.reserveCapacity(count)
-                for _ in 0..<count {
-                    elements.append(try reader.readUUID())
-                }
-                self.directories = elements
-            } else {
-                throw reader.failure(.unexpectedNull)
-            }
+            self.directories = try reader.readArray(elementSizeMin: 16, version: version, flexible: true)
         }
         var tagged = try reader.readTaggedFields()
         while let tag = try reader.nextTaggedField(&tagged) {
@@ -93,27 +48,9 @@ public struct PartitionRecord: KafkaMessage, Equatable {
             case 0:
                 self.leaderRecoveryState = try reader.readInt8()
             case 1 where version >= 2:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.eligibleLeaderReplicas = elements
-                } else {
-                    self.eligibleLeaderReplicas = nil
-                }
+                self.eligibleLeaderReplicas = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
             case 2 where version >= 2:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 4) {
-                    var elements: [NodeID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(NodeID(rawValue: try reader.readInt32()))
-                    }
-                    self.lastKnownElr = elements
-                } else {
-                    self.lastKnownElr = nil
-                }
+                self.lastKnownElr = try reader.readNullableArray(elementSizeMin: 4, version: version, flexible: true)
             default:
                 try reader.skipTaggedField(tagged)
             }
@@ -124,30 +61,15 @@ public struct PartitionRecord: KafkaMessage, Equatable {
         precondition(Self.validVersions.contains(version))
         writer.writeInt32(self.partitionId.rawValue)
         writer.writeUUID(self.topicId.uuid)
-        writer.writeCount(self.replicas.count, compact: true)
-        for element in self.replicas {
-            writer.writeInt32(element.rawValue)
-        }
-        writer.writeCount(self.isr.count, compact: true)
-        for element in self.isr {
-            writer.writeInt32(element.rawValue)
-        }
-        writer.writeCount(self.removingReplicas.count, compact: true)
-        for element in self.removingReplicas {
-            writer.writeInt32(element.rawValue)
-        }
-        writer.writeCount(self.addingReplicas.count, compact: true)
-        for element in self.addingReplicas {
-            writer.writeInt32(element.rawValue)
-        }
+        writer.writeArray(self.replicas, version: version, flexible: true)
+        writer.writeArray(self.isr, version: version, flexible: true)
+        writer.writeArray(self.removingReplicas, version: version, flexible: true)
+        writer.writeArray(self.addingReplicas, version: version, flexible: true)
         writer.writeInt32(self.leader.rawValue)
         writer.writeInt32(self.leaderEpoch.rawValue)
         writer.writeInt32(self.partitionEpoch.rawValue)
         if version >= 1 {
-            writer.writeCount(self.directories.count, compact: true)
-            for element in self.directories {
-                writer.writeUUID(element)
-            }
+            writer.writeArray(self.directories, version: version, flexible: true)
         }
         var taggedFieldCount: UInt32 = 0
         if self.leaderRecoveryState != 0 { taggedFieldCount += 1 }
@@ -161,26 +83,12 @@ public struct PartitionRecord: KafkaMessage, Equatable {
         }
         if version >= 2 && self.eligibleLeaderReplicas != nil {
             let start = writer.beginTaggedField(1)
-            if let elements = self.eligibleLeaderReplicas {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.eligibleLeaderReplicas, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if version >= 2 && self.lastKnownElr != nil {
             let start = writer.beginTaggedField(2)
-            if let elements = self.lastKnownElr {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeInt32(element.rawValue)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.lastKnownElr, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
     }

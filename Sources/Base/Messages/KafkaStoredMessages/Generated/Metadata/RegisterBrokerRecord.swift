@@ -35,26 +35,8 @@ public struct RegisterBrokerRecord: KafkaMessage, Equatable {
         }
         self.incarnationId = try reader.readUUID()
         self.brokerEpoch = BrokerEpoch(rawValue: try reader.readInt64())
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 7) {
-            var elements: [BrokerEndpoint] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try BrokerEndpoint(from: &reader, version: version))
-            }
-            self.endPoints = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-            var elements: [BrokerFeature] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try BrokerFeature(from: &reader, version: version))
-            }
-            self.features = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.endPoints = try reader.readArray(elementSizeMin: 7, version: version, flexible: true)
+        self.features = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
         self.rack = try reader.readNullableString(compact: true)
         self.fenced = try reader.readBoolean()
         if version >= 1 {
@@ -64,27 +46,9 @@ public struct RegisterBrokerRecord: KafkaMessage, Equatable {
         while let tag = try reader.nextTaggedField(&tagged) {
             switch tag {
             case 0 where version >= 3:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 16) {
-                    var elements: [KafkaUUID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try reader.readUUID())
-                    }
-                    self.logDirs = elements
-                } else {
-                    throw reader.failure(.unexpectedNull)
-                }
+                self.logDirs = try reader.readArray(elementSizeMin: 16, version: version, flexible: true)
             case 1 where version >= 4:
-                if let count = try reader.readArrayCount(compact: true, elementSizeMin: 16) {
-                    var elements: [KafkaUUID] = []
-                    elements.reserveCapacity(count)
-                    for _ in 0..<count {
-                        elements.append(try reader.readUUID())
-                    }
-                    self.cordonedLogDirs = elements
-                } else {
-                    self.cordonedLogDirs = nil
-                }
+                self.cordonedLogDirs = try reader.readNullableArray(elementSizeMin: 16, version: version, flexible: true)
             default:
                 try reader.skipTaggedField(tagged)
             }
@@ -99,14 +63,8 @@ public struct RegisterBrokerRecord: KafkaMessage, Equatable {
         }
         writer.writeUUID(self.incarnationId)
         writer.writeInt64(self.brokerEpoch.rawValue)
-        writer.writeCount(self.endPoints.count, compact: true)
-        for element in self.endPoints {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.features.count, compact: true)
-        for element in self.features {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.endPoints, version: version, flexible: true)
+        writer.writeArray(self.features, version: version, flexible: true)
         writer.writeNullableString(self.rack, compact: true)
         writer.writeBoolean(self.fenced)
         if version >= 1 {
@@ -118,27 +76,17 @@ public struct RegisterBrokerRecord: KafkaMessage, Equatable {
         writer.writeUnsignedVarint(taggedFieldCount)
         if version >= 3 && !self.logDirs.isEmpty {
             let start = writer.beginTaggedField(0)
-            writer.writeCount(self.logDirs.count, compact: true)
-            for element in self.logDirs {
-                writer.writeUUID(element)
-            }
+            writer.writeArray(self.logDirs, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
         if version >= 4 && self.cordonedLogDirs != nil {
             let start = writer.beginTaggedField(1)
-            if let elements = self.cordonedLogDirs {
-                writer.writeCount(elements.count, compact: true)
-                for element in elements {
-                    writer.writeUUID(element)
-                }
-            } else {
-                writer.writeCount(-1, compact: true)
-            }
+            writer.writeNullableArray(self.cordonedLogDirs, version: version, flexible: true)
             writer.endTaggedField(from: start)
         }
     }
 
-    public struct BrokerEndpoint: Sendable, Equatable {
+    public struct BrokerEndpoint: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var host: String = ""
         public var port: UInt16 = 0
@@ -146,7 +94,7 @@ public struct RegisterBrokerRecord: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
@@ -154,7 +102,7 @@ public struct RegisterBrokerRecord: KafkaMessage, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
@@ -163,21 +111,21 @@ public struct RegisterBrokerRecord: KafkaMessage, Equatable {
         }
     }
 
-    public struct BrokerFeature: Sendable, Equatable {
+    public struct BrokerFeature: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var minSupportedVersion: Int16 = 0
         public var maxSupportedVersion: Int16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.minSupportedVersion = try reader.readInt16()
             self.maxSupportedVersion = try reader.readInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt16(self.minSupportedVersion)
             writer.writeInt16(self.maxSupportedVersion)

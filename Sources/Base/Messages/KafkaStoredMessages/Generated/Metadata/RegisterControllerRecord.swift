@@ -22,26 +22,8 @@ public struct RegisterControllerRecord: KafkaMessage, Equatable {
         self.controllerId = NodeID(rawValue: try reader.readInt32())
         self.incarnationId = try reader.readUUID()
         self.zkMigrationReady = try reader.readBoolean()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 7) {
-            var elements: [ControllerEndpoint] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ControllerEndpoint(from: &reader, version: version))
-            }
-            self.endPoints = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 6) {
-            var elements: [ControllerFeature] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try ControllerFeature(from: &reader, version: version))
-            }
-            self.features = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.endPoints = try reader.readArray(elementSizeMin: 7, version: version, flexible: true)
+        self.features = try reader.readArray(elementSizeMin: 6, version: version, flexible: true)
         try reader.skipTaggedFields()
     }
 
@@ -50,18 +32,12 @@ public struct RegisterControllerRecord: KafkaMessage, Equatable {
         writer.writeInt32(self.controllerId.rawValue)
         writer.writeUUID(self.incarnationId)
         writer.writeBoolean(self.zkMigrationReady)
-        writer.writeCount(self.endPoints.count, compact: true)
-        for element in self.endPoints {
-            element.encode(into: &writer, version: version)
-        }
-        writer.writeCount(self.features.count, compact: true)
-        for element in self.features {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.endPoints, version: version, flexible: true)
+        writer.writeArray(self.features, version: version, flexible: true)
         writer.writeUnsignedVarint(0)
     }
 
-    public struct ControllerEndpoint: Sendable, Equatable {
+    public struct ControllerEndpoint: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var host: String = ""
         public var port: UInt16 = 0
@@ -69,7 +45,7 @@ public struct RegisterControllerRecord: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.host = try reader.readString(compact: true)
             self.port = try reader.readUInt16()
@@ -77,7 +53,7 @@ public struct RegisterControllerRecord: KafkaMessage, Equatable {
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeString(self.host, compact: true)
             writer.writeUInt16(self.port)
@@ -86,21 +62,21 @@ public struct RegisterControllerRecord: KafkaMessage, Equatable {
         }
     }
 
-    public struct ControllerFeature: Sendable, Equatable {
+    public struct ControllerFeature: Sendable, ArrayElement, Equatable {
         public var name: String = ""
         public var minSupportedVersion: Int16 = 0
         public var maxSupportedVersion: Int16 = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.minSupportedVersion = try reader.readInt16()
             self.maxSupportedVersion = try reader.readInt16()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeInt16(self.minSupportedVersion)
             writer.writeInt16(self.maxSupportedVersion)

@@ -25,22 +25,13 @@ public struct RemoteLogSegmentMetadataRecord: KafkaMessage, Equatable {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        self.remoteLogSegmentId = try RemoteLogSegmentIdEntry(from: &reader, version: version)
+        self.remoteLogSegmentId = try RemoteLogSegmentIdEntry(from: &reader, version: version, flexible: true)
         self.startOffset = Offset(rawValue: try reader.readInt64())
         self.endOffset = Offset(rawValue: try reader.readInt64())
         self.brokerId = NodeID(rawValue: try reader.readInt32())
         self.maxTimestampMs = try reader.readInt64()
         self.eventTimestampMs = try reader.readInt64()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 13) {
-            var elements: [SegmentLeaderEpochEntry] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try SegmentLeaderEpochEntry(from: &reader, version: version))
-            }
-            self.segmentLeaderEpochs = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.segmentLeaderEpochs = try reader.readArray(elementSizeMin: 13, version: version, flexible: true)
         self.segmentSizeInBytes = try reader.readInt32()
         self.customMetadata = try reader.readNullableBytes(compact: true)
         self.remoteLogSegmentState = try reader.readInt8()
@@ -57,16 +48,13 @@ public struct RemoteLogSegmentMetadataRecord: KafkaMessage, Equatable {
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        self.remoteLogSegmentId.encode(into: &writer, version: version)
+        self.remoteLogSegmentId.encode(into: &writer, version: version, flexible: true)
         writer.writeInt64(self.startOffset.rawValue)
         writer.writeInt64(self.endOffset.rawValue)
         writer.writeInt32(self.brokerId.rawValue)
         writer.writeInt64(self.maxTimestampMs)
         writer.writeInt64(self.eventTimestampMs)
-        writer.writeCount(self.segmentLeaderEpochs.count, compact: true)
-        for element in self.segmentLeaderEpochs {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.segmentLeaderEpochs, version: version, flexible: true)
         writer.writeInt32(self.segmentSizeInBytes)
         writer.writeNullableBytes(self.customMetadata, compact: true)
         writer.writeInt8(self.remoteLogSegmentState)
@@ -86,14 +74,14 @@ public struct RemoteLogSegmentMetadataRecord: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            self.topicIdPartition = try TopicIdPartitionEntry(from: &reader, version: version)
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.topicIdPartition = try TopicIdPartitionEntry(from: &reader, version: version, flexible: true)
             self.id = try reader.readUUID()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            self.topicIdPartition.encode(into: &writer, version: version)
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            self.topicIdPartition.encode(into: &writer, version: version, flexible: true)
             writer.writeUUID(self.id)
             writer.writeUnsignedVarint(0)
         }
@@ -106,14 +94,14 @@ public struct RemoteLogSegmentMetadataRecord: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.id = try reader.readUUID()
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeUUID(self.id)
             writer.writeInt32(self.partition.rawValue)
@@ -121,19 +109,19 @@ public struct RemoteLogSegmentMetadataRecord: KafkaMessage, Equatable {
         }
     }
 
-    public struct SegmentLeaderEpochEntry: Sendable, Equatable {
+    public struct SegmentLeaderEpochEntry: Sendable, ArrayElement, Equatable {
         public var leaderEpoch: LeaderEpoch = 0
         public var offset: Offset = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             self.offset = Offset(rawValue: try reader.readInt64())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.leaderEpoch.rawValue)
             writer.writeInt64(self.offset.rawValue)
             writer.writeUnsignedVarint(0)

@@ -31,16 +31,7 @@ public struct RemoteLogSegmentMetadataSnapshotRecord: KafkaMessage, Equatable {
         self.brokerId = NodeID(rawValue: try reader.readInt32())
         self.maxTimestampMs = try reader.readInt64()
         self.eventTimestampMs = try reader.readInt64()
-        if let count = try reader.readArrayCount(compact: true, elementSizeMin: 13) {
-            var elements: [SegmentLeaderEpochEntry] = []
-            elements.reserveCapacity(count)
-            for _ in 0..<count {
-                elements.append(try SegmentLeaderEpochEntry(from: &reader, version: version))
-            }
-            self.segmentLeaderEpochs = elements
-        } else {
-            throw reader.failure(.unexpectedNull)
-        }
+        self.segmentLeaderEpochs = try reader.readArray(elementSizeMin: 13, version: version, flexible: true)
         self.segmentSizeInBytes = try reader.readInt32()
         self.customMetadata = try reader.readNullableBytes(compact: true)
         self.remoteLogSegmentState = try reader.readInt8()
@@ -63,10 +54,7 @@ public struct RemoteLogSegmentMetadataSnapshotRecord: KafkaMessage, Equatable {
         writer.writeInt32(self.brokerId.rawValue)
         writer.writeInt64(self.maxTimestampMs)
         writer.writeInt64(self.eventTimestampMs)
-        writer.writeCount(self.segmentLeaderEpochs.count, compact: true)
-        for element in self.segmentLeaderEpochs {
-            element.encode(into: &writer, version: version)
-        }
+        writer.writeArray(self.segmentLeaderEpochs, version: version, flexible: true)
         writer.writeInt32(self.segmentSizeInBytes)
         writer.writeNullableBytes(self.customMetadata, compact: true)
         writer.writeInt8(self.remoteLogSegmentState)
@@ -80,19 +68,19 @@ public struct RemoteLogSegmentMetadataSnapshotRecord: KafkaMessage, Equatable {
         }
     }
 
-    public struct SegmentLeaderEpochEntry: Sendable, Equatable {
+    public struct SegmentLeaderEpochEntry: Sendable, ArrayElement, Equatable {
         public var leaderEpoch: LeaderEpoch = 0
         public var offset: Offset = 0
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.leaderEpoch = LeaderEpoch(rawValue: try reader.readInt32())
             self.offset = Offset(rawValue: try reader.readInt64())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeInt32(self.leaderEpoch.rawValue)
             writer.writeInt64(self.offset.rawValue)
             writer.writeUnsignedVarint(0)

@@ -19,7 +19,7 @@ public struct RemoteLogSegmentMetadataUpdateRecord: KafkaMessage, Equatable {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        self.remoteLogSegmentId = try RemoteLogSegmentIdEntry(from: &reader, version: version)
+        self.remoteLogSegmentId = try RemoteLogSegmentIdEntry(from: &reader, version: version, flexible: true)
         self.brokerId = NodeID(rawValue: try reader.readInt32())
         self.eventTimestampMs = try reader.readInt64()
         self.customMetadata = try reader.readNullableBytes(compact: true)
@@ -29,7 +29,7 @@ public struct RemoteLogSegmentMetadataUpdateRecord: KafkaMessage, Equatable {
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        self.remoteLogSegmentId.encode(into: &writer, version: version)
+        self.remoteLogSegmentId.encode(into: &writer, version: version, flexible: true)
         writer.writeInt32(self.brokerId.rawValue)
         writer.writeInt64(self.eventTimestampMs)
         writer.writeNullableBytes(self.customMetadata, compact: true)
@@ -43,14 +43,14 @@ public struct RemoteLogSegmentMetadataUpdateRecord: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-            self.topicIdPartition = try TopicIdPartitionEntry(from: &reader, version: version)
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
+            self.topicIdPartition = try TopicIdPartitionEntry(from: &reader, version: version, flexible: true)
             self.id = try reader.readUUID()
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
-            self.topicIdPartition.encode(into: &writer, version: version)
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
+            self.topicIdPartition.encode(into: &writer, version: version, flexible: true)
             writer.writeUUID(self.id)
             writer.writeUnsignedVarint(0)
         }
@@ -63,14 +63,14 @@ public struct RemoteLogSegmentMetadataUpdateRecord: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.id = try reader.readUUID()
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeUUID(self.id)
             writer.writeInt32(self.partition.rawValue)

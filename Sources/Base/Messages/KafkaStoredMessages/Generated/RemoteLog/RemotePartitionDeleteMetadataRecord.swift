@@ -18,7 +18,7 @@ public struct RemotePartitionDeleteMetadataRecord: KafkaMessage, Equatable {
 
     public init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         guard Self.validVersions.contains(version) else { throw reader.failure(.unsupportedVersion) }
-        self.topicIdPartition = try TopicIdPartitionEntry(from: &reader, version: version)
+        self.topicIdPartition = try TopicIdPartitionEntry(from: &reader, version: version, flexible: true)
         self.brokerId = NodeID(rawValue: try reader.readInt32())
         self.eventTimestampMs = try reader.readInt64()
         self.remotePartitionDeleteState = try reader.readInt8()
@@ -27,7 +27,7 @@ public struct RemotePartitionDeleteMetadataRecord: KafkaMessage, Equatable {
 
     public func encode(into writer: inout ByteWriter, version: Int16) {
         precondition(Self.validVersions.contains(version))
-        self.topicIdPartition.encode(into: &writer, version: version)
+        self.topicIdPartition.encode(into: &writer, version: version, flexible: true)
         writer.writeInt32(self.brokerId.rawValue)
         writer.writeInt64(self.eventTimestampMs)
         writer.writeInt8(self.remotePartitionDeleteState)
@@ -41,14 +41,14 @@ public struct RemotePartitionDeleteMetadataRecord: KafkaMessage, Equatable {
 
         public init() {}
 
-        init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        init(from reader: inout ByteReader, version: Int16, flexible: Bool) throws(DecodeError) {
             self.name = try reader.readString(compact: true)
             self.id = try reader.readUUID()
             self.partition = PartitionIndex(rawValue: try reader.readInt32())
             try reader.skipTaggedFields()
         }
 
-        func encode(into writer: inout ByteWriter, version: Int16) {
+        func encode(into writer: inout ByteWriter, version: Int16, flexible: Bool) {
             writer.writeString(self.name, compact: true)
             writer.writeUUID(self.id)
             writer.writeInt32(self.partition.rawValue)
