@@ -3,7 +3,8 @@
 
 docs/configuration.md lists the supported settings. The name of each of them must occur outside of the declarations. If
 its value is stored in a typed configuration (`self.loopCount = settings.int("num.network.threads")`), code outside of
-Configuration must use that property. Broker defaults of topic settings are used together with the topic setting.
+Configuration must use that property. Broker defaults of topic settings are used together with the topic setting,
+whose declaration names its property.
 """
 import re
 import sys
@@ -15,9 +16,10 @@ CHAOS = ROOT / "Sources" / "Program" / "Chaos"
 # Declarations and their descriptions, which do not count as uses.
 SILENT = (CONFIGURATION / "Declarations", CONFIGURATION / "Treatment")
 # These files only describe how other settings are read.
-LISTS = {"ConfigSynonym.swift", "BrokerConfigValidator.swift"}
+LISTS = {"BrokerConfigValidator.swift"}
 ROW = re.compile(r"^\| `([^`]+)` \|.*\| honoured(?:, for topics without a `([^`]+)`)? \|$")
 PROPERTY = re.compile(r'self\.(\w+)\s*=\s*((?:(?!\n\s*self\.\w+\s*=)[\s\S])*?"([a-z0-9.*]+)")')
+TOPIC_PROPERTY = re.compile(r'TopicConfig\(\s*"([a-z0-9.]+)",\s*\\(?:\.(\w+))+')
 
 
 def text_of(folder: Path, skip=()) -> dict[Path, str]:
@@ -38,6 +40,9 @@ def main() -> int:
         for match in PROPERTY.finditer(text):
             properties.setdefault(match[3], set()).add(match[1])
         names.update(re.findall(r'"([a-z0-9.*]+)"', text))
+    for name, word in TOPIC_PROPERTY.findall((SILENT[0] / "TopicConfigs.swift").read_text(encoding="utf-8")):
+        names.add(name)
+        properties.setdefault(name, set()).add(word)
     unread = []
     rows = [match for match in map(ROW.match, (ROOT / "docs/configuration.md").read_text().splitlines()) if match]
     for row in rows:

@@ -15,12 +15,12 @@ struct StoredConfigTests {
     func nextSource(stored: [String: String]) throws {
         for file in ["log.retention.ms=-1", "log.retention.hours=-1"] {
             let layers = try Self.layers(file, defaults: stored, own: stored)
-            #expect(TopicConfiguration(layers: layers, overrides: [:]).retentionMs == -1)
+            #expect(TopicConfiguration(layers: layers, overrides: [:]).log.retentionMilliseconds == -1)
         }
         let resolver = ConfigResolver(layers: try Self.layers("log.retention.ms=-1", defaults: stored, own: stored))
         #expect(resolver.topic(overrides: [:], names: ["retention.ms"]).map(\.source) == [.staticBroker])
         let layers = try Self.layers(defaults: ["log.retention.ms": "5"], own: stored)
-        #expect(TopicConfiguration(layers: layers, overrides: [:]).retentionMs == 5)
+        #expect(TopicConfiguration(layers: layers, overrides: [:]).log.retentionMilliseconds == 5)
     }
 
     @Test("a conflict prevents only the changes that affect it")

@@ -12,8 +12,8 @@ struct TopicConfigurationTests {
         ])
     func retention(lines: String, milliseconds: Int64) throws {
         let layers = ConfigLayers(properties: try PropertyFile.parse(lines, file: "f"))
-        #expect(TopicConfiguration(layers: layers, overrides: [:]).retentionMs == milliseconds)
-        #expect(TopicConfiguration(layers: layers, overrides: ["retention.ms": "5"]).retentionMs == 5)
+        #expect(TopicConfiguration(layers: layers, overrides: [:]).log.retentionMilliseconds == milliseconds)
+        #expect(TopicConfiguration(layers: layers, overrides: ["retention.ms": "5"]).log.retentionMilliseconds == 5)
     }
 
     @Test("the dynamic broker setting takes precedence over the cluster default, and both over the file")
@@ -31,7 +31,7 @@ struct TopicConfigurationTests {
         let layers = ConfigLayers(properties: Properties())
         let overrides = ["segment.bytes": "x", "cleanup.policy": "compact,delete", "no.such": "1"]
         var expected = TopicConfiguration()
-        expected.cleanupPolicy = [.compact, .delete]
+        expected.log.cleanupPolicy = [.compact, .delete]
         #expect(TopicConfiguration(layers: layers, overrides: overrides) == expected)
     }
 

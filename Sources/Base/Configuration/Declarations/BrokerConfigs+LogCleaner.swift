@@ -22,18 +22,5 @@ extension BrokerConfigs {
         ConfigKey(
             "log.cleaner.backoff.ms", .long, "15000", valid: .atLeast(0), .medium, update: .clusterWide,
             "The delay before the next check when no log needs compaction."),
-        ConfigKey(
-            "log.cleaner.min.cleanable.ratio", .double, "0.5", valid: .fraction(0, 1), .medium, update: .clusterWide,
-            "The minimum ratio of dirty bytes in a log before it is compacted."),
-        ConfigKey(
-            "log.cleaner.delete.retention.ms", .long, "86400000", valid: .atLeast(0), .medium, update: .clusterWide,
-            "How long tombstones are kept."),
-        ConfigKey(
-            "log.cleaner.min.compaction.lag.ms", .long, "0", valid: .atLeast(0), .medium, update: .clusterWide,
-            "The minimum time before a record is compacted."),
-        ConfigKey(
-            "log.cleaner.max.compaction.lag.ms", .long, "9223372036854775807", valid: .atLeast(1), .medium,
-            update: .clusterWide,
-            "The maximum time before a record is compacted."),
     ]
 }

@@ -15,13 +15,6 @@ extension BrokerConfigs {
             "The default replication factor of a new topic. If it is not set, a smaller cluster uses all its brokers, and "
                 + "adds replicas when it grows."),
         ConfigKey(
-            "min.insync.replicas", .int, "1", valid: .atLeast(1), .high, update: .clusterWide,
-            "The minimum number of in-sync replicas for a write. If it is not set, topics with three or more replicas "
-                + "have 2."),
-        ConfigKey(
-            "unclean.leader.election.enable", .boolean, "false", .high, update: .clusterWide,
-            "Allow replicas outside of the ISR to become leader as a last resort; records may be lost."),
-        ConfigKey(
             "unclean.leader.election.interval.ms", .long, "300000", valid: .atLeast(1), .medium, isInternal: true,
             "How often partitions without a leader are checked for an unclean election."),
         ConfigKey(

@@ -8,8 +8,11 @@ enum BrokerConfigs {
     static var sections: [(title: String, keys: [ConfigKey])] {
         [
             ("Node", Self.node), ("Listeners", Self.listeners), ("Sockets and requests", Self.sockets),
-            ("Metadata quorum", Self.quorum), ("Metadata log", Self.metadataLog), ("Logs", Self.log),
-            ("Compaction", Self.logCleaner), ("Topics and leaders", Self.topics), ("Replication", Self.replication),
+            ("Metadata quorum", Self.quorum), ("Metadata log", Self.metadataLog),
+            ("Logs", Self.log + TopicConfigs.brokerKeys(in: .log)),
+            ("Compaction", Self.logCleaner + TopicConfigs.brokerKeys(in: .logCleaner)),
+            ("Topics and leaders", Self.topics + TopicConfigs.brokerKeys(in: .topics)),
+            ("Replication", Self.replication),
             ("Quotas", Self.quotas), ("Consumer groups", Self.groups), ("Share groups", Self.shareGroups),
             ("Transactions", Self.transactions), ("Tiered storage", Self.tieredStorage), ("Security", Self.security),
             ("SASL", Self.sasl), ("Metrics", Self.metrics), ("Apus", Self.apus), ("Failover", Self.failover),

@@ -6,7 +6,7 @@ extension ConfigTable {
     package static let dynamicBroker = ConfigTable(BrokerConfigs.dynamicOnly)
 
     /// All configs of a topic.
-    package static let topic = ConfigTable(TopicConfigs.all)
+    package static let topic = ConfigTable(TopicConfigs.all.map(\.key))
 
     /// All configs of a group.
     package static let group = ConfigTable(GroupConfigs.all)

@@ -1,161 +1,199 @@
-/// The configs of topics.
+/// The configs of topics, with the broker configs that are their defaults.
 ///
 /// Source: Kafka 4.3, `LogConfig`. Configs that begin with `apus.` or `confluent.` are not part of Kafka.
 enum TopicConfigs {
-    static let all: [ConfigKey] = [
-        ConfigKey(
-            "apus.deletion.protection", .boolean, "false", .medium,
+    /// Sorted by name.
+    static let all = (Self.declared + [Self.internalSegmentBytes]).sorted { $0.key.name < $1.key.name }
+
+    static let byName = Dictionary(uniqueKeysWithValues: Self.all.map { ($0.key.name, $0) })
+
+    /// The broker configs that these declarations add to a section.
+    static func brokerKeys(in section: TopicConfig.Section) -> [ConfigKey] {
+        Self.all.compactMap { $0.brokerKey(in: section) }
+    }
+
+    static let internalSegmentBytes = TopicConfig(
+        "internal.segment.bytes", .int, nil, isInternal: true, "A smaller segment size, for tests.")
+
+    private static let declared: [TopicConfig] = [
+        TopicConfig(
+            "apus.deletion.protection", .boolean, "false",
             "Whether every request to delete the topic is refused. Retention and DeleteRecords still remove records."),
-        ConfigKey(
-            "apus.durability", .string, "disk", valid: .oneOf(["disk", "memory"]), .high,
+        TopicConfig(
+            "apus.durability", \.durability, importance: .high,
+            broker: .key(
+                "apus.durability", importance: .high,
+                documentation:
+                    "Where the in-sync replicas have a record when it is acknowledged. Internal topics always use the disk."
+            ),
             "Where the in-sync replicas have a record when it is acknowledged. With memory, a power loss can lose it, and "
                 + "acks=1 waits only for the leader."),
-        ConfigKey(
-            "apus.leader.zones", .list, "", valid: .list(), .medium,
+        TopicConfig(
+            "apus.leader.zones", .list, "", valid: .list(),
             "The preferred zones (broker.rack) of leaders, best first; empty for no preference."),
-        ConfigKey(
-            "apus.storage", .string, "local", valid: .oneOf(["local", "cloud"]), .medium,
+        TopicConfig(
+            "apus.storage", .string, "local", valid: .oneOf(["local", "cloud"]),
             "Where records are when they are acknowledged: local (on the replicas) or cloud (in the object store). "
                 + "Fixed when the topic is created."),
-        ConfigKey(
-            "apus.table", .string, "off", valid: .oneOf(["off", "append", "upsert", "debezium"]), .medium,
+        TopicConfig(
+            "apus.table", .string, "off", valid: .oneOf(["off", "append", "upsert", "debezium"]),
             "Keeps an Iceberg table with a row for each record (append) or key (upsert, debezium); off freezes it."),
-        ConfigKey(
-            "apus.table.hold.ms", .long, "604800000", valid: .atLeast(-1), .medium,
+        TopicConfig(
+            "apus.table.hold.ms", .long, "604800000", valid: .atLeast(-1),
             "How long retention and compaction wait for a record to reach the table; -1 means forever."),
-        ConfigKey(
-            "apus.table.lag.ms", .long, "60000", valid: .between(100, 86_400_000), .medium,
+        TopicConfig(
+            "apus.table.lag.ms", .long, "60000", valid: .between(100, 86_400_000),
             "How often new records are committed to the table."),
-        ConfigKey(
-            "apus.table.partition.by", .string, "day(_kafka_timestamp)", .medium,
+        TopicConfig(
+            "apus.table.partition.by", .string, "day(_kafka_timestamp)",
             "The partitioning of an append table: columns and Iceberg's transforms, separated by commas, or none."),
-        ConfigKey(
-            "apus.table.placeholder", .string, "__debezium_unavailable_value", .low,
+        TopicConfig(
+            "apus.table.placeholder", .string, "__debezium_unavailable_value", importance: .low,
             "Debezium's unavailable.value.placeholder. A table with upserts stores null and an error in its place."),
-        ConfigKey(
-            "apus.table.retention.ms", .long, "-1", valid: .atLeast(-1), .medium,
+        TopicConfig(
+            "apus.table.retention.ms", .long, "-1", valid: .atLeast(-1),
             "How long an append table keeps rows; -1 means forever. Only whole files are dropped."),
-        ConfigKey(
-            "apus.table.values", .string, "registry", valid: .oneOf(["registry", "latest", "bytes"]), .medium,
+        TopicConfig(
+            "apus.table.values", .string, "registry", valid: .oneOf(["registry", "latest", "bytes"]),
             "How the table decodes values: by their schema id (registry), by the subject's latest schema, or not (bytes)."
         ),
-        ConfigKey(
-            "cleanup.policy", .list, "delete", valid: .list(allowed: ["compact", "delete"]), .medium,
+        TopicConfig(
+            "cleanup.policy", \.log.cleanupPolicy, broker: .key("log.cleanup.policy"),
             "The cleanup policy of old segments: delete, compact, both or none."),
-        ConfigKey(
-            "compression.gzip.level", .int, "-1", valid: .gzipLevel, .medium,
+        TopicConfig(
+            "compression.gzip.level", \.compressionGzipLevel, valid: .gzipLevel, broker: .key("compression.gzip.level"),
             "The gzip compression level, 1 to 9, or -1 for the default."),
-        ConfigKey(
-            "compression.lz4.level", .int, "9", valid: .between(1, 17), .medium,
+        TopicConfig(
+            "compression.lz4.level", \.compressionLz4Level, valid: .between(1, 17),
+            broker: .key("compression.lz4.level"),
             "The lz4 compression level."),
-        ConfigKey(
-            "compression.type", .string, "producer",
-            valid: .oneOf(["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]), .medium,
+        TopicConfig(
+            "compression.type", \.compressionType, broker: .key("compression.type", importance: .high),
             "The compression of stored batches; producer keeps the codec of the producer."),
-        ConfigKey(
-            "compression.zstd.level", .int, "3", valid: .between(-131072, 22), .medium,
+        TopicConfig(
+            "compression.zstd.level", \.compressionZstdLevel, valid: .between(-131072, 22),
+            broker: .key("compression.zstd.level"),
             "The zstd compression level."),
-        ConfigKey(
-            "confluent.key.schema.validation", .boolean, "false", .medium,
+        TopicConfig(
+            "confluent.key.schema.validation", \.validatesKeys,
             "Whether each key that is not null must name a schema that is registered under its subject."),
-        ConfigKey(
-            "confluent.key.subject.name.strategy", .string, SubjectNameStrategy.topicName.rawValue,
-            valid: .oneOf(SubjectNameStrategy.allCases.map(\.rawValue)), .low, "How the subject of a key is named."),
-        ConfigKey(
-            "confluent.value.schema.validation", .boolean, "false", .medium,
+        TopicConfig(
+            "confluent.key.subject.name.strategy", \.keySubjects, importance: .low,
+            "How the subject of a key is named."),
+        TopicConfig(
+            "confluent.value.schema.validation", \.validatesValues,
             "Whether each value that is not null must name a schema that is registered under its subject."),
-        ConfigKey(
-            "confluent.value.subject.name.strategy", .string, SubjectNameStrategy.topicName.rawValue,
-            valid: .oneOf(SubjectNameStrategy.allCases.map(\.rawValue)), .low, "How the subject of a value is named."),
-        ConfigKey(
-            "delete.retention.ms", .long, "86400000", valid: .atLeast(0), .medium,
+        TopicConfig(
+            "confluent.value.subject.name.strategy", \.valueSubjects, importance: .low,
+            "How the subject of a value is named."),
+        TopicConfig(
+            "delete.retention.ms", \.log.deleteRetentionMilliseconds, valid: .atLeast(0),
+            broker: .key("log.cleaner.delete.retention.ms", in: .logCleaner),
             "How long tombstones are kept."),
-        ConfigKey(
-            "errors.deadletterqueue.group.enable", .boolean, "false", .medium,
+        TopicConfig(
+            "errors.deadletterqueue.group.enable", .boolean, "false",
             "Whether share groups may use the topic for their dead letters."),
-        ConfigKey(
-            "file.delete.delay.ms", .long, "60000", valid: .atLeast(0), .medium,
+        TopicConfig(
+            "file.delete.delay.ms", \.log.fileDeleteDelay, valid: .atLeast(0),
+            broker: .key("log.segment.delete.delay.ms", importance: .high),
             "How long a deleted file stays on disk."),
-        ConfigKey(
-            "flush.messages", .long, "9223372036854775807", valid: .atLeast(1), .medium,
+        TopicConfig(
+            "flush.messages", \.log.flushMessages, valid: .atLeast(1),
+            broker: .key(
+                "log.flush.interval.messages", importance: .high,
+                documentation: "With apus.durability=memory, the number of records after which a partition is flushed."),
             "With apus.durability=memory, the number of records after which the partition is flushed."),
-        ConfigKey(
-            "flush.ms", .long, "9223372036854775807", valid: .atLeast(0), .medium,
+        TopicConfig(
+            "flush.ms", \.log.flushMilliseconds, valid: .atLeast(0), broker: .chain(ConfigSynonym.flush),
             "The maximum time before records are flushed to disk."),
-        ConfigKey(
-            "follower.replication.throttled.replicas", .list, "", valid: .throttledReplicas, .medium,
+        TopicConfig(
+            "follower.replication.throttled.replicas", \.followerThrottledReplicas, valid: .throttledReplicas,
             "Replicas that are throttled as followers."),
-        ConfigKey(
-            "index.interval.bytes", .int, "4096", valid: .atLeast(0), .medium,
+        TopicConfig(
+            "index.interval.bytes", \.log.indexIntervalBytes, valid: .atLeast(0),
+            broker: .key("log.index.interval.bytes"),
             "Bytes of records between two entries of the offset index."),
-        ConfigKey(
-            "internal.segment.bytes", .int, nil, .medium, isInternal: true,
-            "A smaller segment size, for tests."),
-        ConfigKey(
-            "leader.replication.throttled.replicas", .list, "", valid: .throttledReplicas, .medium,
+        TopicConfig(
+            "leader.replication.throttled.replicas", \.leaderThrottledReplicas, valid: .throttledReplicas,
             "Replicas that are throttled as leaders."),
-        ConfigKey(
-            "local.retention.bytes", .long, "-2", valid: .atLeast(-2), .medium,
+        TopicConfig(
+            "local.retention.bytes", \.localRetentionBytes, valid: .atLeast(-2),
+            broker: .key("log.local.retention.bytes"),
             "How many bytes stay on local disk with tiered storage; -2 uses the retention of the topic."),
-        ConfigKey(
-            "local.retention.ms", .long, "-2", valid: .atLeast(-2), .medium,
+        TopicConfig(
+            "local.retention.ms", \.localRetentionMs, valid: .atLeast(-2), broker: .key("log.local.retention.ms"),
             "How long records stay on local disk with tiered storage; -2 uses the retention of the topic."),
-        ConfigKey(
-            "max.compaction.lag.ms", .long, "9223372036854775807", valid: .atLeast(1), .medium,
+        TopicConfig(
+            "max.compaction.lag.ms", \.log.compactionLagMaxMilliseconds, valid: .atLeast(1),
+            broker: .key("log.cleaner.max.compaction.lag.ms", in: .logCleaner),
             "The maximum time before a record is compacted."),
-        ConfigKey(
-            "max.message.bytes", .int, "1048588", valid: .atLeast(0), .medium,
+        TopicConfig(
+            "max.message.bytes", \.maxMessageBytes, valid: .atLeast(0),
+            broker: .key("message.max.bytes", importance: .high),
             "The largest record batch that is accepted, after compression."),
-        ConfigKey(
-            "message.timestamp.after.max.ms", .long, "3600000", valid: .atLeast(0), .medium,
+        TopicConfig(
+            "message.timestamp.after.max.ms", \.messageTimestampAfterMaxMs, valid: .atLeast(0),
+            broker: .key("log.message.timestamp.after.max.ms"),
             "How far the timestamp of a record may be after the broker's time."),
-        ConfigKey(
-            "message.timestamp.before.max.ms", .long, "9223372036854775807", valid: .atLeast(0), .medium,
+        TopicConfig(
+            "message.timestamp.before.max.ms", \.messageTimestampBeforeMaxMs, valid: .atLeast(0),
+            broker: .key("log.message.timestamp.before.max.ms"),
             "How far the timestamp of a record may be before the broker's time."),
-        ConfigKey(
-            "message.timestamp.type", .string, "CreateTime", valid: .oneOf(["CreateTime", "LogAppendTime"]), .medium,
+        TopicConfig(
+            "message.timestamp.type", \.messageTimestampType, broker: .key("log.message.timestamp.type"),
             "Whether the timestamp of a record is its create time or its append time."),
-        ConfigKey(
-            "min.cleanable.dirty.ratio", .double, "0.5", valid: .fraction(0, 1), .medium,
+        TopicConfig(
+            "min.cleanable.dirty.ratio", \.log.cleanableDirtyRatioMin, valid: .fraction(0, 1),
+            broker: .key(
+                "log.cleaner.min.cleanable.ratio", in: .logCleaner,
+                documentation: "The minimum ratio of dirty bytes in a log before it is compacted."),
             "The minimum ratio of dirty bytes in the log before it is compacted."),
-        ConfigKey(
-            "min.compaction.lag.ms", .long, "0", valid: .atLeast(0), .medium,
+        TopicConfig(
+            "min.compaction.lag.ms", \.log.compactionLagMinMilliseconds, valid: .atLeast(0),
+            broker: .key("log.cleaner.min.compaction.lag.ms", in: .logCleaner),
             "The minimum time before a record is compacted."),
-        ConfigKey(
-            "min.insync.replicas", .int, "1", valid: .atLeast(1), .medium,
+        TopicConfig(
+            "min.insync.replicas", \.minInsyncReplicas, valid: .atLeast(1),
+            broker: .key(
+                "min.insync.replicas", importance: .high, in: .topics,
+                documentation:
+                    "The minimum number of in-sync replicas for a write. If it is not set, topics with three or more replicas "
+                    + "have 2."),
             "The minimum number of in-sync replicas for a write."),
-        ConfigKey(
-            "preallocate", .boolean, "false", .medium,
+        TopicConfig(
+            "preallocate", .boolean, "false", broker: .key("log.preallocate"),
             "Preallocate the file of a new segment."),
-        ConfigKey(
-            "remote.log.copy.disable", .boolean, "false", .medium,
+        TopicConfig(
+            "remote.log.copy.disable", \.remoteLogCopyDisable,
             "Stop copying to remote storage; existing remote data can still be read."),
-        ConfigKey(
-            "remote.log.delete.on.disable", .boolean, "false", .medium,
+        TopicConfig(
+            "remote.log.delete.on.disable", .boolean, "false",
             "Delete remote data when tiered storage is disabled."),
-        ConfigKey(
-            "remote.storage.enable", .boolean, "false", .medium,
-            "Enable tiered storage for the topic."),
-        ConfigKey(
-            "retention.bytes", .long, "-1", .medium,
+        TopicConfig("remote.storage.enable", .boolean, "false", "Enable tiered storage for the topic."),
+        TopicConfig(
+            "retention.bytes", \.log.retentionBytes, broker: .key("log.retention.bytes", importance: .high),
             "The size of a partition above which old segments are deleted; -1 means no limit."),
-        ConfigKey(
-            "retention.ms", .long, "604800000", valid: .atLeast(-1), .medium,
+        TopicConfig(
+            "retention.ms", \.log.retentionMilliseconds, valid: .atLeast(-1), broker: .chain(ConfigSynonym.retention),
             "How long records are kept; -1 means forever."),
-        ConfigKey(
-            "segment.bytes", .int, "1073741824", valid: .atLeast(1_048_576), .medium,
+        TopicConfig(
+            "segment.bytes", \.log.segmentBytes, valid: .atLeast(1_048_576),
+            broker: .key("log.segment.bytes", importance: .high),
             "The size at which a segment is rolled."),
-        ConfigKey(
-            "segment.index.bytes", .int, "10485760", valid: .atLeast(4), .medium,
+        TopicConfig(
+            "segment.index.bytes", \.log.segmentIndexBytes, valid: .atLeast(4),
+            broker: .key("log.index.size.max.bytes"),
             "The maximum size of the offset index of a segment."),
-        ConfigKey(
-            "segment.jitter.ms", .long, "0", valid: .atLeast(0), .medium,
+        TopicConfig(
+            "segment.jitter.ms", \.log.segmentJitterMilliseconds, valid: .atLeast(0),
+            broker: .chain(ConfigSynonym.rollJitter),
             "The maximum random reduction of the rolling age."),
-        ConfigKey(
-            "segment.ms", .long, "604800000", valid: .atLeast(1), .medium,
+        TopicConfig(
+            "segment.ms", \.log.segmentMilliseconds, valid: .atLeast(1), broker: .chain(ConfigSynonym.roll),
             "The age at which a segment is rolled."),
-        ConfigKey(
-            "unclean.leader.election.enable", .boolean, "false", .medium,
+        TopicConfig(
+            "unclean.leader.election.enable", \.log.uncleanLeaderElection,
+            broker: .key("unclean.leader.election.enable", importance: .high, in: .topics),
             "Allow replicas outside of the ISR to become leader as a last resort; records may be lost."),
     ]
 }

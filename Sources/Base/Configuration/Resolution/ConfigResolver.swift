@@ -12,14 +12,14 @@ package struct ConfigResolver: Sendable {
     ///
     /// - Parameter names: the requested configs, or nil for all except internal ones.
     package func topic(overrides: [String: String], names: Set<String>? = nil) -> [DescribedConfig] {
-        let resolver = TopicConfigResolver(layers: self.layers)
-        return ConfigTable.topic.keys.filter { Self.isWanted($0, names) }.map { key in
+        TopicConfigs.all.filter { Self.isWanted($0.key, names) }.map { config in
+            let key = config.key
             var synonyms: [DescribedConfig.Synonym] = []
-            let chain = ConfigSynonym.forTopicConfig(key.name).map(\.name)
+            let chain = config.synonyms.map(\.name)
             if let first = chain.first {
                 synonyms = self.synonyms(of: first, names: chain, isSensitive: key.isSensitive).filter(self.isUsable)
             }
-            let value = resolver.value(key, overrides: overrides).text
+            let value = config.value(overrides: overrides, layers: self.layers).text
             if overrides[key.name] != nil {
                 synonyms.insert(.init(name: key.name, value: value, source: .dynamicTopic), at: 0)
             }

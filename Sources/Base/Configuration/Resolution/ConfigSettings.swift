@@ -4,11 +4,7 @@ package import Core
 ///
 /// It is a programming error to read an undeclared config or to use the wrong type.
 package struct ConfigSettings: Hashable, Sendable {
-    private let values: [String: ConfigValue]
-
-    init(values: [String: ConfigValue]) {
-        self.values = values
-    }
+    let values: [String: ConfigValue]
 
     /// The value of `name`.
     package subscript(name: String) -> ConfigValue {

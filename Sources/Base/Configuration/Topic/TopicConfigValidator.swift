@@ -43,7 +43,7 @@ package enum TopicConfigValidator {
     }
 
     private static func lagConflict(_ values: TopicConfiguration) -> String? {
-        let (least, most) = (values.minCompactionLagMs, values.maxCompactionLagMs)
+        let (least, most) = (values.log.compactionLagMinMilliseconds, values.log.compactionLagMaxMilliseconds)
         guard least > most else { return nil }
         return "conflict topic config setting min.compaction.lag.ms (\(least)) > max.compaction.lag.ms (\(most))"
     }

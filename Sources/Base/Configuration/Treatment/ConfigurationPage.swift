@@ -7,7 +7,7 @@ package enum ConfigurationPage {
         text += Self.table(
             "## Dynamic broker configs", BrokerConfigs.dynamicOnly, of: .broker)
         text += Self.table("## Subscriptions to client metrics", SubscriptionConfigs.all, of: .topic)
-        text += Self.table("## Topics", TopicConfigs.all, of: .topic)
+        text += Self.table("## Topics", ConfigTable.topic.keys, of: .topic)
         text += Self.table("## Group configs", GroupConfigs.all, of: .topic)
         return text
     }
@@ -71,11 +71,9 @@ package enum ConfigurationPage {
     private static func treatment(of key: ConfigKey, _ owner: Owner) -> String {
         switch ConfigTreatment.of(key) {
         case .honoured:
-            let topics = TopicConfigs.all.filter { topic in
-                ConfigSynonym.forTopicConfig(topic.name).contains { $0.name == key.name }
-            }
+            let topics = TopicConfigs.all.filter { topic in topic.synonyms.contains { $0.name == key.name } }
             guard owner == .broker, let topic = topics.first else { return "honoured" }
-            return "honoured, for topics without a `\(topic.name)`"
+            return "honoured, for topics without a `\(topic.key.name)`"
         case .meaningless(let reason): return "ignored: \(Self.escaped(reason))"
         case .refused(let reason): return "refused: \(Self.escaped(reason))"
         }

@@ -60,8 +60,8 @@ package struct NodeConfigRules: Sendable {
         let isDynamic = { (name: String) in self.layers.dynamicText(name) != nil }
         let values = TopicConfiguration(layers: self.layers, overrides: [:])
         let ofBrokers: [Conflict?] = [
-            Self.retentionConflict("ms", local: values.localRetentionMs, total: values.retentionMs),
-            Self.retentionConflict("bytes", local: values.localRetentionBytes, total: values.retentionBytes),
+            Self.retentionConflict("ms", local: values.localRetentionMs, total: values.log.retentionMilliseconds),
+            Self.retentionConflict("bytes", local: values.localRetentionBytes, total: values.log.retentionBytes),
             self.cleanerConflict, self.cordonConflict,
         ]
         // The file of a controller does not tell what the files of the brokers have.

@@ -171,10 +171,11 @@ final class DeadLetterWriter: Sendable {
         layers.dynamicDefault = image.configuration(of: .defaultBroker)
         layers.dynamicBroker = image.configuration(of: .broker(id))
         let configuration = TopicConfiguration(layers: layers, overrides: overrides)
-        guard !configuration.cleanupPolicy.contains(.compact) else {
+        guard !configuration.log.cleanupPolicy.contains(.compact) else {
             throw DeadLetterError("the topic is compacted, which would remove letters; set cleanup.policy=delete on it")
         }
-        let bytesMax = min(configuration.maxMessageBytes, configuration.segmentBytes, node.network.requestBytesMax / 2)
+        let bytesMax = min(
+            configuration.maxMessageBytes, configuration.log.segmentBytes, node.network.requestBytesMax / 2)
         return Destination(topic: topic, partition: index, leader: leader, batchBytesMax: bytesMax)
     }
 

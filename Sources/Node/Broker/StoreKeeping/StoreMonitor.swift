@@ -25,7 +25,7 @@ package final class StoreMonitor: NodeComponent {
     private let coldReads: ColdReads?
     private let services: ReplicaServices
     private let log: Logger
-    private let totals = RecentValue<[LogConfiguration.Storage: Totals]>(age: .seconds(1))
+    private let totals = RecentValue<[TopicStorage: Totals]>(age: .seconds(1))
     private let isFailing = Atomic(false)
     private let scope = CancellationScope()
 
@@ -107,7 +107,7 @@ package final class StoreMonitor: NodeComponent {
     }
 
     private func registerReplicas(_ metrics: MetricRegistry) {
-        for kind in [LogConfiguration.Storage.tiered, .cloud] {
+        for kind in [TopicStorage.tiered, .cloud] {
             func gauge(_ name: MetricName, _ help: String, _ figure: @escaping @Sendable (Totals) -> Int64) {
                 metrics.gauge(name, help, ["kind": kind.rawValue]) { Double(figure(self.totals(of: kind))) }
             }
@@ -123,9 +123,9 @@ package final class StoreMonitor: NodeComponent {
         }
     }
 
-    private func totals(of kind: LogConfiguration.Storage) -> Totals {
+    private func totals(of kind: TopicStorage) -> Totals {
         let all = self.totals.value(now: self.services.clock.monotonic) {
-            var all: [LogConfiguration.Storage: Totals] = [:]
+            var all: [TopicStorage: Totals] = [:]
             for replica in self.services.replicas.all where replica.storage != .local {
                 let figures = replica.tierFigures
                 var totals = all[figures.storage] ?? Totals()

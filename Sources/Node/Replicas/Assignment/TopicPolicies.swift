@@ -55,19 +55,19 @@ final class TopicPolicies: Sendable {
         var values = TopicConfiguration(layers: layers, overrides: overrides)
         if let longest = inputs.defaultRetention { values.extend(to: longest.overridden(by: overrides)) }
         // An object store or a compaction cannot give records back, so there the former retention holds while the entry does.
-        let keepsSegments = values.storage == .local && !values.cleanupPolicy.contains(.compact)
+        let keepsSegments = values.log.storage == .local && !values.log.cleanupPolicy.contains(.compact)
         if !keepsSegments, inputs.binEntry?.isRestored == false, var former = inputs.binEntry?.retention {
             former.compacts = true
             values.extend(to: former)
         }
         let writers = image.writers(ofTopic: topic)
         var log = Self.log(values)
-        if values.storage == .local, let entry = inputs.binEntry {
+        if values.log.storage == .local, let entry = inputs.binEntry {
             if entry.isRestored { log.restoredBinID = entry.offset } else if keepsSegments { log.binID = entry.offset }
         }
         let isAlwaysDurable = inputs.isInternal && !self.configuration.settings.boolean("apus.data.temporary")
         // The log of a cloud partition is only a cache.
-        log.isDurable = (values.isDurable || isAlwaysDurable) && log.storage != .cloud
+        log.isDurable = (values.durability == .disk || isAlwaysDurable) && log.storage != .cloud
         // An earlier release could not replay the journal.
         log.mayJournal = inputs.isUpgraded
         // A mirror deletes what its source has deleted, and nothing else.
@@ -96,7 +96,8 @@ final class TopicPolicies: Sendable {
             throttledAsLeader: ThrottledPartitions(values.leaderThrottledReplicas, broker: broker),
             throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker),
             producerLimits: limits, writers: writers, isTurning: image.mirrorTopic(named: topic)?.isTurning == true,
-            tableHoldMax: table.isOn && hold > Interval.zero ? hold : nil, retentionMilliseconds: values.retentionMs,
+            tableHoldMax: table.isOn && hold > Interval.zero ? hold : nil,
+            retentionMilliseconds: values.log.retentionMilliseconds,
             undeletedEpoch: inputs.undeletedEpoch, keepsDeadLetters: self.keepsDeadLetters(overrides))
     }
 
@@ -120,33 +121,13 @@ final class TopicPolicies: Sendable {
         return layers
     }
 
-    private static func log(_ values: TopicConfiguration) -> Log.LogConfiguration {
-        var log = Log.LogConfiguration()
-        log.segmentBytes = values.segmentBytes
-        log.segmentMilliseconds = values.segmentMs
-        log.segmentJitterMilliseconds = values.segmentJitterMs
-        log.segmentIndexBytes = values.segmentIndexBytes
-        log.indexIntervalBytes = values.indexIntervalBytes
-        log.retentionBytes = values.retentionBytes
-        log.retentionMilliseconds = values.retentionMs
-        log.flushMessages = values.flushMessages
-        log.flushMilliseconds = values.flushMs
-        log.messageBytesMax = values.maxMessageBytes
-        log.timestampType = Self.timestampType(values)
-        log.cleanupPolicy = []
-        if values.cleanupPolicy.contains(.delete) { log.cleanupPolicy.insert(.delete) }
-        if values.cleanupPolicy.contains(.compact) { log.cleanupPolicy.insert(.compact) }
-        log.compactionLagMinMilliseconds = values.minCompactionLagMs
-        log.compactionLagMaxMilliseconds = values.maxCompactionLagMs
-        log.cleanableDirtyRatioMin = values.minCleanableDirtyRatio
-        log.deleteRetentionMilliseconds = values.deleteRetentionMs
-        if values.cleanupPolicy.contains(.compact) {
+    private static func log(_ values: TopicConfiguration) -> LogConfiguration {
+        var log = values.log
+        if values.log.cleanupPolicy.contains(.compact) {
             // The active segment is not compacted, so it must be rolled before a record exceeds
             // `max.compaction.lag.ms`.
-            log.segmentMilliseconds = min(log.segmentMilliseconds, values.maxCompactionLagMs)
+            log.segmentMilliseconds = min(log.segmentMilliseconds, values.log.compactionLagMaxMilliseconds)
         }
-        log.fileDeleteDelay = .milliseconds(values.fileDeleteDelayMs)
-        log.uncleanLeaderElection = values.uncleanLeaderElectionEnable
         Self.setStorage(of: &log, values)
         return log
     }
@@ -154,18 +135,16 @@ final class TopicPolicies: Sendable {
     /// How long the disk caches the records of a cloud topic by default.
     private static let cloudCacheMilliseconds: Int64 = 3_600_000
 
-    private static func setStorage(of log: inout Log.LogConfiguration, _ values: TopicConfiguration) {
-        var (bytes, milliseconds) = (values.retentionBytes, values.retentionMs)
-        switch values.storage {
+    private static func setStorage(of log: inout LogConfiguration, _ values: TopicConfiguration) {
+        var (bytes, milliseconds) = (values.log.retentionBytes, values.log.retentionMilliseconds)
+        switch values.log.storage {
         case .local:
             // The local retention says what is given up when tiering is switched off.
             break
         case .tiered:
-            log.storage = .tiered
             log.isUploadDisabled = values.remoteLogCopyDisable
         case .cloud:
-            log.storage = .cloud
-            bytes = min(bytes < 0 ? .max : bytes, Int64(values.segmentBytes))
+            bytes = min(bytes < 0 ? .max : bytes, Int64(values.log.segmentBytes))
             milliseconds = min(milliseconds < 0 ? .max : milliseconds, Self.cloudCacheMilliseconds)
         }
         let total = TopicConfiguration.totalRetention
@@ -176,14 +155,15 @@ final class TopicPolicies: Sendable {
     private static func rules(_ values: TopicConfiguration) -> TopicRecordRules {
         var rules = TopicRecordRules()
         rules.messageBytesMax = values.maxMessageBytes
-        rules.isCompacted = values.cleanupPolicy.contains(.compact)
+        rules.isCompacted = values.log.cleanupPolicy.contains(.compact)
         rules.timestampType = Self.timestampType(values)
         rules.timestampBeforeMaxMs = values.messageTimestampBeforeMaxMs
         rules.timestampAfterMaxMs = values.messageTimestampAfterMaxMs
         rules.compression = Self.compression(values)
-        if values.keySubjects != nil || values.valueSubjects != nil {
+        if values.validatesKeys || values.validatesValues {
             rules.schemas = SchemaRules(
-                key: values.keySubjects.map(Self.strategy), value: values.valueSubjects.map(Self.strategy))
+                key: values.validatesKeys ? Self.strategy(values.keySubjects) : nil,
+                value: values.validatesValues ? Self.strategy(values.valueSubjects) : nil)
         }
         return rules
     }
@@ -218,17 +198,17 @@ final class TopicPolicies: Sendable {
 extension TopicRetention {
     package init(_ values: TopicConfiguration) {
         self.init(
-            milliseconds: values.retentionMs, bytes: values.retentionBytes,
-            deletes: values.cleanupPolicy.contains(.delete), compacts: values.cleanupPolicy.contains(.compact))
+            milliseconds: values.log.retentionMilliseconds, bytes: values.log.retentionBytes,
+            deletes: values.log.cleanupPolicy.contains(.delete), compacts: values.log.cleanupPolicy.contains(.compact))
     }
 }
 
 extension TopicConfiguration {
     fileprivate mutating func extend(to other: TopicRetention) {
         let longest = TopicRetention(self).extended(to: other)
-        self.retentionMs = longest.milliseconds
-        self.retentionBytes = longest.bytes
-        if !longest.deletes { self.cleanupPolicy.remove(.delete) }
-        if !longest.compacts { self.cleanupPolicy.remove(.compact) }
+        self.log.retentionMilliseconds = longest.milliseconds
+        self.log.retentionBytes = longest.bytes
+        if !longest.deletes { self.log.cleanupPolicy.remove(.delete) }
+        if !longest.compacts { self.log.cleanupPolicy.remove(.compact) }
     }
 }

@@ -43,7 +43,7 @@ extension LogStore {
     }
 
     /// Notes that the only replica of a partition ends before records that were committed.
-    func checkEnd(of partition: Partition, _ storage: LogConfiguration.Storage, in place: Opened, at time: Timestamp) {
+    func checkEnd(of partition: Partition, _ storage: TopicStorage, in place: Opened, at time: Timestamp) {
         let name = partition.topicPartition
         guard storage != .cloud, let end = partition.recoveredEnd, end < place.highWatermarks[name] ?? 0 else { return }
         self.log.warn(
@@ -56,7 +56,7 @@ extension LogStore {
     ///
     /// - Parameter repairedFrom: the recovery point of a log that has crashed and gets its end from another replica.
     func reporter(
-        of name: TopicPartition, storage: LogConfiguration.Storage, repairedFrom: Offset?, at time: Timestamp
+        of name: TopicPartition, storage: TopicStorage, repairedFrom: Offset?, at time: Timestamp
     ) -> @Sendable (RecoveryNotice) -> Void {
         let report = self.log.recoveryReporter(partition: PartitionFolder(name).name)
         return { [weak self] (notice: RecoveryNotice) in

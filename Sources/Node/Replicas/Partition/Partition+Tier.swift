@@ -6,7 +6,7 @@ package import Wire
 
 /// The sizes of a replica in both tiers.
 package struct TierFigures: Equatable, Sendable {
-    package let storage: LogConfiguration.Storage
+    package let storage: TopicStorage
     package let localBytes: Int64
     package let localStartOffset: Offset
     /// From the last manifest that this replica knows; 0 without one.
@@ -18,7 +18,7 @@ package struct TierFigures: Equatable, Sendable {
 
 /// Drives the `StoreAgreement` of a replica.
 extension Partition {
-    package var storage: LogConfiguration.Storage { self.withState { $0.policy.log.storage } }
+    package var storage: TopicStorage { self.withState { $0.policy.log.storage } }
 
     /// Calls `body` with the lock held, for the events and questions that need nothing of the log.
     package func withAgreement<Value: Sendable>(_ body: @Sendable (inout StoreAgreement) -> Value) -> Value {
@@ -238,7 +238,7 @@ extension Partition.State {
     /// Tiering was switched on or off. The records that the local retention has removed are given up with it, and the
     /// `LogRetriever` brings the others back.
     mutating func storageChanged(now: Instant, effects: inout ReplicaEffects) {
-        self.agreement.storageChanged(to: self.policy.storage)
+        self.agreement.storageChanged(to: self.policy.log.storage)
         guard self.policy.log.storage == .local else { return }
         do throws(LogError) {
             try self.log.noteLocalPolicy()
@@ -295,15 +295,5 @@ extension Partition.State {
         self.replica.truncated(to: self.bounds, effects: &effects)
         let end = self.log.logEndOffset
         self.replica.replicated(endOffset: end, leaderHighWatermark: end, effects: &effects)
-    }
-}
-
-extension TopicPolicy {
-    var storage: TopicStorage {
-        switch self.log.storage {
-        case .local: .local
-        case .tiered: .tiered
-        case .cloud: .cloud
-        }
     }
 }

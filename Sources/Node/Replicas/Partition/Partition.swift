@@ -114,7 +114,7 @@ package final class Partition: Sendable {
             log: LogBounds(startOffset: log.logStartOffset, endOffset: log.logEndOffset),
             highWatermark: highWatermark)
         let cache = CachedLog(blocks: log.blocks)
-        let agreement = StoreAgreement(storage: policy.storage)
+        let agreement = StoreAgreement(storage: policy.log.storage)
         self.state = Mutex(
             State(replica: replica, log: log, policy: policy, cache: cache, agreement: agreement, isJoining: isNew))
     }

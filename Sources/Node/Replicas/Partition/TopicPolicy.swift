@@ -6,7 +6,7 @@ package import Wire
 
 /// The configuration of a topic as its partitions on this broker use it. They share one object.
 package final class TopicPolicy: Sendable {
-    package let log: Log.LogConfiguration
+    package let log: LogConfiguration
     package let replica: ReplicaPolicy
     /// The validation rules for produced batches.
     package let validation: BatchValidator
@@ -30,7 +30,7 @@ package final class TopicPolicy: Sendable {
     package let throttledAsFollower: ThrottledPartitions
 
     package init(
-        log: Log.LogConfiguration, replica: ReplicaPolicy, validation: BatchValidator,
+        log: LogConfiguration, replica: ReplicaPolicy, validation: BatchValidator,
         verifiesTransactions: Bool = true, throttledAsLeader: ThrottledPartitions = ThrottledPartitions(),
         throttledAsFollower: ThrottledPartitions = ThrottledPartitions(),
         producerLimits: ProducerLimits = ProducerLimits(), writers: TopicWriters = .clients, isTurning: Bool = false,

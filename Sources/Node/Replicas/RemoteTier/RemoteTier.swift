@@ -85,7 +85,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
     /// `unclean.leader.election.enable`
     package func allowsUncleanElection(of topic: String) -> Bool {
         let overrides = self.image.configuration(of: .topic(topic))
-        return TopicConfiguration(layers: self.layers(self.image), overrides: overrides).uncleanLeaderElectionEnable
+        return TopicConfiguration(layers: self.layers(self.image), overrides: overrides).log.uncleanLeaderElection
     }
 
     /// `remote.log.manager.task.interval.ms`

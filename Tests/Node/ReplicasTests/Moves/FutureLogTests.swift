@@ -49,7 +49,7 @@ private final class TwoDisks {
     let disk: SimulatedFileSystem
     let name: TopicPartition
     var random = SeededRandom(seed: 1)
-    var storage = LogConfiguration.Storage.local
+    var storage = TopicStorage.local
     /// The number of records that were appended, and of those that were flushed.
     private(set) var counts = (appended: Offset(0), flushed: Offset(0))
 

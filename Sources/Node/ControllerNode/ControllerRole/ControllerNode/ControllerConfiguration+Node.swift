@@ -16,7 +16,7 @@ extension ControllerConfiguration {
         if configuration.isSet(DefaultReplication.minimumKey) {
             self.minInsyncReplicas = configuration.topicDefaults.minInsyncReplicas
         }
-        self.isUncleanLeaderElectionEnabled = configuration.topicDefaults.uncleanLeaderElectionEnable
+        self.isUncleanLeaderElectionEnabled = configuration.topicDefaults.log.uncleanLeaderElection
         self.sessionTimeout = configuration.liveness.sessionTimeout
         self.leaderDiscoveryTime =
             configuration.quorum.fetchTimeout + configuration.quorum.requestTimeout

@@ -133,8 +133,8 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.lateness.withLock { $0.brokerBeat(silence: silence, now: self.loop.clock.monotonic) }
     }
 
-    private static func logConfiguration(_ configuration: BrokerConfiguration) -> Log.LogConfiguration {
-        var log = Log.LogConfiguration()
+    private static func logConfiguration(_ configuration: BrokerConfiguration) -> LogConfiguration {
+        var log = LogConfiguration()
         log.segmentBytes = configuration.metadataLog.segmentBytes
         log.segmentMilliseconds = configuration.metadataLog.segmentAgeMax.milliseconds
         log.retentionMilliseconds = -1

@@ -67,10 +67,11 @@ final class OwnersRights: RuleContext {
         let configuration = TopicConfiguration(
             layers: self.layers, overrides: self.image.configuration(of: .topic(topic)))
         func limit(_ value: Int64) -> Int64? {
-            configuration.cleanupPolicy.contains(.delete) && value >= 0 ? value : nil
+            configuration.log.cleanupPolicy.contains(.delete) && value >= 0 ? value : nil
         }
         let retention = Retention(
-            milliseconds: limit(configuration.retentionMs), bytes: limit(configuration.retentionBytes))
+            milliseconds: limit(configuration.log.retentionMilliseconds), bytes: limit(configuration.log.retentionBytes)
+        )
         self.retentions[topic] = retention
         return retention
     }

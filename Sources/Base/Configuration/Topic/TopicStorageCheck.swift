@@ -1,31 +1,5 @@
 import Core
 
-/// Where the records of a topic are stored.
-package enum TopicStorage: String, Hashable, Sendable {
-    /// On the disks of its replicas.
-    case local
-    /// `remote.storage.enable=true`: older records are in the object store.
-    case tiered
-    /// `apus.storage=cloud`: all records are in the object store.
-    case cloud
-
-    /// The kind of a topic with these configs of its own. No broker config changes it.
-    package init(overrides: [String: String]) {
-        self.init(
-            name: overrides["apus.storage"]?.trimmed,
-            isRemote: overrides["remote.storage.enable"]?.trimmed.lowercased() == "true")
-    }
-
-    /// Whether a topic with these configs of its own gives up its records in the store when it becomes local.
-    package static func deletesRemoteRecords(overrides: [String: String]) -> Bool {
-        overrides["remote.log.delete.on.disable"]?.trimmed.lowercased() == "true"
-    }
-
-    init(name: String?, isRemote: Bool) {
-        self = name == Self.cloud.rawValue ? .cloud : isRemote ? .tiered : .local
-    }
-}
-
 /// Validates the configs of tiered and cloud topics. Source of the messages: Kafka 4.3, `LogConfig`.
 struct TopicStorageCheck {
     /// The topic's own configs after the change and before it.
@@ -58,8 +32,8 @@ struct TopicStorageCheck {
             }
         }
         let limits = [
-            (unit: "bytes", local: values.localRetentionBytes, total: values.retentionBytes),
-            (unit: "ms", local: values.localRetentionMs, total: values.retentionMs),
+            (unit: "bytes", local: values.localRetentionBytes, total: values.log.retentionBytes),
+            (unit: "ms", local: values.localRetentionMs, total: values.log.retentionMilliseconds),
         ].filter { $0.local != TopicConfiguration.totalRetention }
         for (unit, local, total) in limits where total >= 0 && (local < 0 || local > total) {
             let rule =

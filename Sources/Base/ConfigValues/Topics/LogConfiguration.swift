@@ -1,7 +1,8 @@
 package import Core
-package import Wire
 
 /// The configs of a topic that affect its logs. The owner of the log sets them, and changes take effect immediately.
+///
+/// `TopicConfigs` takes the types and the defaults of its declarations from these properties.
 package struct LogConfiguration: Hashable, Sendable {
     /// `segment.bytes`: the maximum size of a segment.
     package var segmentBytes = 1_073_741_824
@@ -28,16 +29,10 @@ package struct LogConfiguration: Hashable, Sendable {
     package var flushMessages: Int64 = .max
     /// `flush.ms`: the time after which a flush is due.
     package var flushMilliseconds: Int64 = .max
-    /// `max.message.bytes`: the maximum size of a produced batch. The log does not enforce it.
-    package var messageBytesMax = 1_048_588
-    /// `message.timestamp.type`
-    package var timestampType = TimestampType.createTime
     /// `cleanup.policy`
     package var cleanupPolicy: CleanupPolicy = .delete
     /// `file.delete.delay.ms`: how long a deleted file keeps its `.deleted` name.
     package var fileDeleteDelay = Interval.milliseconds(60_000)
-    /// `compression.type`; nil for `producer`.
-    package var compression: CompressionCodec?
     /// `min.compaction.lag.ms`
     package var compactionLagMinMilliseconds: Int64 = 0
     /// `max.compaction.lag.ms`
@@ -51,8 +46,9 @@ package struct LogConfiguration: Hashable, Sendable {
     /// `unclean.leader.election.enable`
     package var uncleanLeaderElection = false
 
-    /// `remote.storage.enable` and `apus.storage`
-    package var storage = Storage.local
+    /// `remote.storage.enable` and `apus.storage`. Unless it is `local`, or with a `StoreMark`, the log may start before its
+    /// first segment.
+    package var storage = TopicStorage.local
     /// `local.retention.bytes` and `local.retention.ms` for uploaded segments; negative means no limit.
     package var localRetentionBytes: Int64 = -1
     package var localRetentionMilliseconds: Int64 = -1
@@ -60,13 +56,6 @@ package struct LogConfiguration: Hashable, Sendable {
     package var isUploadDisabled = false
 
     package init() {}
-
-    /// Where the records are. Unless it is `local`, or with a `StoreMark`, the log may start before its first segment.
-    package enum Storage: String, Hashable, Sendable {
-        case local
-        case tiered
-        case cloud
-    }
 
     /// The cleanup policy. Both or (KIP-1161) neither may be set.
     package struct CleanupPolicy: OptionSet, Hashable, Sendable {

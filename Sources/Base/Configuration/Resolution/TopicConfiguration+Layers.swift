@@ -1,0 +1,37 @@
+extension TopicConfiguration {
+    /// Creates the configuration of a topic with `overrides` on a node with `layers`.
+    ///
+    /// Undeclared configs are ignored, and invalid values are replaced by the default, because another version may have
+    /// accepted them.
+    package init(layers: ConfigLayers, overrides: [String: String]) {
+        for config in TopicConfigs.all { config.store?(config.value(overrides: overrides, layers: layers), &self) }
+        if let bytes = Int(parsed: TopicConfigs.internalSegmentBytes.value(overrides: overrides, layers: layers)) {
+            self.log.segmentBytes = bytes
+        }
+        self.log.storage = TopicStorage(overrides: overrides)
+    }
+}
+
+extension TopicConfig {
+    /// The value for a topic with `overrides`: its own, that of the first synonym that is set, or the default.
+    func value(overrides: [String: String], layers: ConfigLayers) -> ConfigValue {
+        if let text = overrides[self.key.name], let value = Self.parsed(self.key, text) { return value }
+        for synonym in self.synonyms {
+            guard let text = layers.text(synonym.name) else { continue }
+            guard let broker = ConfigTable.broker[synonym.name] else {
+                preconditionFailure("the synonym \(synonym.name) is not declared")
+            }
+            if let value = Self.parsed(broker, text) { return synonym.scaled(value) }
+        }
+        return self.defaultValue
+    }
+
+    private static func parsed(_ key: ConfigKey, _ text: String) -> ConfigValue? {
+        do {
+            return try key.parse(text)
+        } catch {
+            // Ignore a value that only another version accepts, so that the partition can be served.
+            return nil
+        }
+    }
+}
