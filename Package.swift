@@ -122,6 +122,7 @@ let cLibraries = room(
         library("CPCRE2", pkgConfig: "libpcre2-8", package: "libpcre2-dev"),
         library("CRE2", pkgConfig: "re2", package: "libre2-dev"),
         library("CSnappy", pkgConfig: "snappy", package: "libsnappy-dev"),
+        library("CXXHash", pkgConfig: "libxxhash", package: "libxxhash-dev"),
         library("CYAML", pkgConfig: "yaml-0.1", package: "libyaml-dev"),
         library("CZlib", pkgConfig: "zlib", package: "zlib1g-dev"),
         library("CZstd", pkgConfig: "libzstd", package: "libzstd-dev"),
@@ -135,7 +136,9 @@ let base = room(
     [
         module("Core", ["COpenSSL", "CPCRE2", "CRegularExpression"]),
         module("System", ["Core", "CCurl", "CFileSystem", "CSystem"]),
-        module("Wire", ["Core", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"], exclude: ["KafkaPrimitives/Schemas"]),
+        module(
+            "Wire", ["Core", "CISAL", "CLZ4", "CSnappy", "CXXHash", "CZlib", "CZstd"],
+            exclude: ["KafkaPrimitives/Schemas"]),
         module("Messages", ["Wire"], exclude: ["KafkaProtocol/Schemas", "KafkaStoredMessages/Schemas"]),
         module("ConfigValues", ["Core"]),
         module("Configuration", ["ConfigValues", "CYAML"]),

@@ -1,6 +1,8 @@
 #ifndef APUS_ISAL_SHIM_H
 #define APUS_ISAL_SHIM_H
 
+#include <isa-l/crc.h>
+#include <isa-l/igzip_lib.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -19,13 +21,6 @@ typedef enum {
     apus_gunzip_member_ended,
     apus_gunzip_damaged,
 } apus_gunzip_status;
-
-// Without the library, the caller uses its own table for checksums, and zlib.
-#if __has_include(<isa-l/crc.h>) && __has_include(<isa-l/igzip_lib.h>)
-#include <isa-l/crc.h>
-#include <isa-l/igzip_lib.h>
-
-static inline int apus_isal_present(void) { return 1; }
 
 /// Updates the CRC-32C register with `length` bytes, without inversion before or after.
 static inline uint32_t apus_isal_crc32c(uint32_t state, const void *bytes, size_t length) {
@@ -68,27 +63,5 @@ static inline apus_gunzip_status apus_gunzip(void *memory, apus_gunzip_buffers *
     if (result < 0) return apus_gunzip_damaged;
     return state->block_state == ISAL_BLOCK_FINISH ? apus_gunzip_member_ended : apus_gunzip_continues;
 }
-
-#else
-
-static inline void *apus_gunzip_create(void) { return NULL; }
-
-static inline void apus_gunzip_begin(void *memory) { (void)memory; }
-
-static inline apus_gunzip_status apus_gunzip(void *memory, apus_gunzip_buffers *buffers) {
-    (void)memory;
-    (void)buffers;
-    return apus_gunzip_damaged;
-}
-
-static inline int apus_isal_present(void) { return 0; }
-
-static inline uint32_t apus_isal_crc32c(uint32_t state, const void *bytes, size_t length) {
-    (void)bytes;
-    (void)length;
-    return state;
-}
-
-#endif
 
 #endif

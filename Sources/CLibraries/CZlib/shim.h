@@ -3,11 +3,7 @@
 
 #include <zlib.h>
 
-// zlib declares these functions as macros, which Swift cannot import.
-
-static inline int apus_inflate_init(z_stream *stream, int window_bits) {
-    return inflateInit2(stream, window_bits);
-}
+// zlib declares this function as a macro, which Swift cannot import.
 
 static inline int apus_deflate_init(z_stream *stream, int level, int window_bits) {
     return deflateInit2(stream, level, Z_DEFLATED, window_bits, 8, Z_DEFAULT_STRATEGY);

@@ -35,8 +35,7 @@ struct CheckedBatches {
         if let header = batch.header {
             return CRC32C.checksum(of: .init(rebasing: bytes[RecordBatchHeader.checksummedStart...])) == header.crc
         }
-        var checksum = LegacyChecksum()
-        checksum.add(UnsafeRawBufferPointer(rebasing: bytes[16...]))
-        return checksum.value == UInt32(bigEndian: bytes.loadUnaligned(fromByteOffset: 12, as: UInt32.self))
+        let checksum = CRC32.checksum(of: UnsafeRawBufferPointer(rebasing: bytes[16...]))
+        return checksum == UInt32(bigEndian: bytes.loadUnaligned(fromByteOffset: 12, as: UInt32.self))
     }
 }

@@ -152,10 +152,12 @@ extension StoredBatch {
     private func hasValidLegacyChecksum(in file: OpenFile) throws(LogError) -> Bool {
         let position = Int64(self.position + Self.legacyChecksumPosition)
         let named = try LogError.storage { () throws(FileSystemError) in try file.readSlice(at: position, count: 4) }
-        var checksum = LegacyChecksum()
-        let isWhole = try self.readPieces(of: file, from: Self.legacyChecksumPosition + 4) { checksum.add($0) }
+        var checksum: UInt32 = 0
+        let isWhole = try self.readPieces(of: file, from: Self.legacyChecksumPosition + 4) {
+            checksum = CRC32.checksum(of: $0, continuing: checksum)
+        }
         guard isWhole, named.count == 4 else { return false }
-        return checksum.value == UInt32(bigEndian: named.withUnsafeBytes { $0.loadUnaligned(as: UInt32.self) })
+        return checksum == UInt32(bigEndian: named.withUnsafeBytes { $0.loadUnaligned(as: UInt32.self) })
     }
 
     /// Calls `body` with the bytes of the batch from `start` on, in parts. Returns false if the file ends before.

@@ -2,12 +2,9 @@ import CISAL
 import CZlib
 import Glibc
 
-/// Reused streams for the gzip format (RFC 1952). ISA-L decompresses about three times as fast as zlib, which is used if
-/// ISA-L was not available at build time.
+/// Reused streams for the gzip format (RFC 1952). zlib compresses. ISA-L decompresses, about three times as fast as zlib.
 final class GzipContext {
-    /// The state of ISA-L; nil if it is not available.
-    private let fast = apus_gunzip_create()
-    private var inflater: UnsafeMutablePointer<z_stream>?
+    private let inflater = apus_gunzip_create()
     private var deflater: UnsafeMutablePointer<z_stream>?
     private var deflaterLevel: Int32 = 0
 
@@ -15,11 +12,7 @@ final class GzipContext {
     private static let windowBits: Int32 = 15 + 16
 
     deinit {
-        free(self.fast)
-        if let inflater = self.inflater {
-            inflateEnd(inflater)
-            inflater.deallocate()
-        }
+        free(self.inflater)
         if let deflater = self.deflater {
             deflateEnd(deflater)
             deflater.deallocate()
@@ -28,32 +21,8 @@ final class GzipContext {
 
     /// Decompresses all members of `input`. Throws `invalidCompression` or `decompressedTooLarge`.
     func decompress(_ input: UnsafeRawBufferPointer, into output: inout BoundedOutput) throws(RecordError) {
-        if let fast = self.fast { return try Self.decompress(input, into: &output, fast) }
-        let stream = self.readyInflater()
-        stream.pointee.next_in = UnsafeMutablePointer(mutating: input.bindMemory(to: UInt8.self).baseAddress)
-        stream.pointee.avail_in = UInt32(clamping: input.count)
-        while true {
-            if output.room == 0 { try output.reserve(max(input.count, 1)) }
-            let room = UInt32(clamping: output.room)
-            stream.pointee.next_out = output.next.assumingMemoryBound(to: UInt8.self)
-            stream.pointee.avail_out = room
-            let status = inflate(stream, Z_NO_FLUSH)
-            try output.advance(Int(room - stream.pointee.avail_out))
-            switch status {
-            case Z_STREAM_END:
-                if stream.pointee.avail_in == 0 { return }
-                inflateReset(stream)
-            case Z_OK where stream.pointee.avail_in > 0 || stream.pointee.avail_out == 0:
-                continue
-            default:
-                throw RecordError(.invalidCompression, "the gzip data is damaged or incomplete (\(status))")
-            }
-        }
-    }
-
-    private static func decompress(
-        _ input: UnsafeRawBufferPointer, into output: inout BoundedOutput, _ state: UnsafeMutableRawPointer
-    ) throws(RecordError) {
+        let state = self.inflater
+        precondition(state != nil, "ISA-L is out of memory")
         var buffers = apus_gunzip_buffers()
         buffers.input = input.bindMemory(to: UInt8.self).baseAddress
         buffers.input_count = input.count
@@ -89,18 +58,6 @@ final class GzipContext {
         let status = deflate(stream, Z_FINISH)
         precondition(status == Z_STREAM_END, "the output exceeds deflateBound")
         try output.advance(Int(room - stream.pointee.avail_out))
-    }
-
-    private func readyInflater() -> UnsafeMutablePointer<z_stream> {
-        if let inflater = self.inflater {
-            inflateReset(inflater)
-            return inflater
-        }
-        let inflater = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
-        inflater.initialize(to: z_stream())
-        precondition(apus_inflate_init(inflater, Self.windowBits) == Z_OK, "zlib is out of memory")
-        self.inflater = inflater
-        return inflater
     }
 
     private func readyDeflater(level: Int32) -> UnsafeMutablePointer<z_stream> {

@@ -1,3 +1,5 @@
+import CXXHash
+
 /// Converts the header checksum of LZ4 frames for Kafka's first clients, which computed it incorrectly.
 ///
 /// It should cover only the frame descriptor. In messages of format 0 it also covers the magic number. Readers of that
@@ -25,36 +27,12 @@ enum LZ4FrameHeader {
         let end =
             self.descriptorStart + 2 + (flags & self.contentSizeFlag != 0 ? 8 : 0)
             + (flags & self.dictionaryFlag != 0 ? 4 : 0)
-        guard frame.count > end, end - coveredStart < 16 else { return frame }
+        guard frame.count > end else { return frame }
         return frame.withUnsafeBytes { bytes in
             let copy = ByteSlice(copying: bytes)
-            let covered = UnsafeRawBufferPointer(rebasing: bytes[coveredStart..<end])
-            copy.storage.base.storeBytes(
-                of: UInt8(truncatingIfNeeded: self.shortHash(of: covered) >> 8), toByteOffset: end, as: UInt8.self)
+            let hash = XXH32(frame.pointer + coveredStart, end - coveredStart, 0)
+            copy.storage.base.storeBytes(of: UInt8(truncatingIfNeeded: hash >> 8), toByteOffset: end, as: UInt8.self)
             return copy
         }
-    }
-
-    /// xxHash32 with seed 0 for fewer than 16 bytes.
-    private static func shortHash(of bytes: UnsafeRawBufferPointer) -> UInt32 {
-        precondition(bytes.count < 16)
-        let primes: (UInt32, UInt32, UInt32, UInt32, UInt32) = (
-            2_654_435_761, 2_246_822_519, 3_266_489_917, 668_265_263, 374_761_393
-        )
-        var hash = primes.4 &+ UInt32(bytes.count)
-        var position = 0
-        while position + 4 <= bytes.count {
-            let word = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: position, as: UInt32.self))
-            hash = self.rotated(hash &+ word &* primes.2, by: 17) &* primes.3
-            position += 4
-        }
-        for byte in bytes[position...] { hash = self.rotated(hash &+ UInt32(byte) &* primes.4, by: 11) &* primes.0 }
-        hash = (hash ^ hash >> 15) &* primes.1
-        hash = (hash ^ hash >> 13) &* primes.2
-        return hash ^ hash >> 16
-    }
-
-    private static func rotated(_ value: UInt32, by count: UInt32) -> UInt32 {
-        value << count | value >> (32 - count)
     }
 }

@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import Testing
+import Wire
 
 struct AssignorTests {
     private static func topic(_ number: Int) -> TopicID { GroupHarness.topicID(number) }

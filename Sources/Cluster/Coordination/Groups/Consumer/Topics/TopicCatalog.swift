@@ -1,6 +1,7 @@
 import Core
 import Messages
 import Metadata
+import Wire
 
 /// The topics known to consumer groups, with Kafka's hash of each topic's metadata. Groups use the hash to detect
 /// changes.
