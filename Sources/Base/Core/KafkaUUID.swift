@@ -37,42 +37,16 @@ extension KafkaUUID: Comparable {
 }
 
 extension KafkaUUID: LosslessStringConvertible {
-    private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
-
     /// Parses the 22 characters of `description`. Padding is not accepted.
     public init?(_ text: String) {
-        let characters = Array(text.utf8)
-        guard characters.count == 22 else { return nil }
-        var bits: (high: UInt64, low: UInt64) = (0, 0)
-        for (index, character) in characters.enumerated() {
-            guard let digit = Self.alphabet.firstIndex(of: character) else { return nil }
-            // The last character has only two bits of the value; the other four must be zero.
-            let width: UInt64 = index == 21 ? 2 : 6
-            if index == 21, digit & 0b1111 != 0 { return nil }
-            let value = UInt64(index == 21 ? digit >> 4 : digit)
-            bits.high = bits.high << width | bits.low >> (64 - width)
-            bits.low = bits.low << width | value
-        }
-        self.init(high: bits.high, low: bits.low)
+        guard text.utf8.count == 22, let bytes = Base64.decode(url: text.utf8) else { return nil }
+        let halves = bytes.withUnsafeBytes { $0.loadUnaligned(as: (UInt64, UInt64).self) }
+        self.init(high: UInt64(bigEndian: halves.0), low: UInt64(bigEndian: halves.1))
     }
 
     public var description: String {
-        var text: [UInt8] = []
-        text.reserveCapacity(22)
-        for index in 0..<21 {
-            let shift = 122 - 6 * index
-            let value: UInt64
-            if shift >= 64 {
-                value = self.high >> UInt64(shift - 64)
-            } else if shift > 58 {
-                value = self.high << UInt64(64 - shift) | self.low >> UInt64(shift)
-            } else {
-                value = self.low >> UInt64(shift)
-            }
-            text.append(Self.alphabet[Int(value & 63)])
-        }
-        text.append(Self.alphabet[Int(self.low & 3) << 4])
-        return String(decoding: text, as: UTF8.self)
+        let bytes = withUnsafeBytes(of: (self.high.bigEndian, self.low.bigEndian)) { [UInt8]($0) }
+        return String(decoding: Base64.encode(url: bytes), as: UTF8.self)
     }
 }
 

@@ -37,20 +37,4 @@ struct ReadCursorTests {
             }
         }
     }
-
-    @Test("the fast decoder of Base64 agrees with the plain one")
-    func base64() {
-        for count in 0..<12 {
-            let text = Base64.encode((0..<count).map { UInt8(255 - 21 * $0) })
-            #expect(Base64.decode(long: text) == Base64.decode(text))
-            for index in text.indices {
-                for letter in "=*A".utf8 {
-                    var damaged = text
-                    damaged[index] = letter
-                    #expect(Base64.decode(long: damaged) == Base64.decode(damaged))
-                    #expect(Base64.decode(long: Array(damaged.dropLast())) == nil)
-                }
-            }
-        }
-    }
 }

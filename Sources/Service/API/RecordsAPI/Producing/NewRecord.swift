@@ -212,7 +212,7 @@ extension NewRecord {
     }
 
     private static func decoded(_ text: [UInt8]) throws(APIError) -> [UInt8] {
-        guard let bytes = Base64.decode(long: text) else { throw .invalid("must be Base64 with padding") }
+        guard let bytes = Base64.decode(text) else { throw .invalid("must be Base64 with padding") }
         return bytes
     }
 }
