@@ -41,7 +41,7 @@ enum ConfigurationReader {
                 _ = try configuration.sessionMax(listener: listener, mechanism: mechanism)
                 _ = try configuration.loginModule(
                     listener: listener, mechanism: mechanism, className: "PlainLoginModule", file: LoginFile())?
-                    .usersOfJava
+                    .users
             }
         }
         _ = ConfigResolver(layers: configuration.layers).broker()

@@ -23,14 +23,26 @@ struct FileEncodingTests {
         #expect(try self.values(Self.mark) == [:])
     }
 
-    @Test("UTF-16 and UTF-32 are read in both byte orders", arguments: [2, 4], ["", "\u{feff}"])
+    @Test("UTF-16 and UTF-32 are refused in both byte orders", arguments: [2, 4], ["", "\u{feff}"])
     func wide(width: Int, mark: String) throws {
         let text = mark + "a=grüße 😀\r\nb=2\r\n"
         let units = width == 2 ? text.utf16.map(UInt32.init) : text.unicodeScalars.map(\.value)
         for order in [Array(0..<width), (0..<width).reversed()] {
             let bytes = units.flatMap { unit in order.map { UInt8(truncatingIfNeeded: unit >> (8 * UInt32($0))) } }
-            #expect(try self.values(bytes) == ["a": "grüße 😀", "b": "2"])
+            let errors: [ConfigurationError?] = [
+                #expect(throws: ConfigurationError.self) { try self.values(bytes) },
+                #expect(throws: ConfigurationError.self) { try FileText.decode(bytes, file: "f") },
+            ]
+            for error in errors { #expect(error?.message == "f has zero bytes, as in UTF-16; save it as UTF-8") }
         }
+    }
+
+    @Test("other files are UTF-8, and their error quotes no text")
+    func text() throws {
+        #expect(try FileText.decode(Self.mark + Array("grüße\r\n".utf8), file: "f") == "grüße\r\n")
+        #expect(try FileText.decode(Array("a\u{feff}b".utf8), file: "f") == "a\u{feff}b")
+        let error = #expect(throws: ConfigurationError.self) { try FileText.decode([0x67, 0xFC], file: "f") }
+        #expect(error?.message == "f is not UTF-8 text; save it as UTF-8")
     }
 
     @Test("bytes are ISO-8859-1, and a name in UTF-8 gets a warning")
@@ -62,24 +74,30 @@ struct FileEncodingTests {
             ])
     }
 
-    @Test("users of PLAIN also have Java's reading, unless it is written with escapes")
-    func users() throws {
+    private func users(_ options: String) throws -> [String: String]? {
         let configuration = try self.configuration(
-            #"listener.name.internal.plain.sasl.jaas.config=\#(Self.plain) user_jö="ü" user_uta="\u00fc";"#)
+            "listener.name.internal.plain.sasl.jaas.config=\(Self.plain) \(options);")
         let listener = ListenerEndpoint(name: "INTERNAL", host: "", port: 0, securityProtocol: .saslPlaintext)
-        let module = try configuration.loginModule(
-            listener: listener, mechanism: "PLAIN", className: "PlainLoginModule", file: LoginFile())
-        #expect(module?.users == ["jö": "ü", "uta": "ü"])
-        #expect(
-            module?.usersOfJava.mapValues { [$0.name, $0.password] } == ["jö": ["jÃ¶", "Ã¼"], "uta": ["uta", "ü"]])
+        return try configuration.loginModule(
+            listener: listener, mechanism: "PLAIN", className: "PlainLoginModule", file: LoginFile())?.users
+    }
+
+    @Test("a user of PLAIN in UTF-8 needs escapes", arguments: [#"user_uta="geheimß""#, #"user_jö="geheim""#])
+    func ambiguousUsers(options: String) throws {
+        let error = #expect(throws: ConfigurationError.self) { try self.users(options) }
+        let message = try #require(error?.message)
+        #expect(message.contains("is saved as UTF-8") && !message.contains("geheim"))
+        #expect(try self.users(#"user_j\u00f6="\u00fc""#) == ["jö": "ü"])
     }
 
     @Test("a JAAS file is UTF-8, and has the system properties of Java")
     func loginFile() throws {
-        let bytes =
-            Self.mark + "KafkaServer {\r\n\(Self.plain) a=\"ü\" b=\"${x}/${y}\"\r\nc=\"".utf8 + [0xFC] + "\";};".utf8
+        let bytes = Self.mark + Array("KafkaServer {\r\n\(Self.plain) a=\"ü\" b=\"${x}/${y}\"\r\n;};".utf8)
+        #expect(throws: ConfigurationError(.unreadableFile, "")) {
+            try LoginFile(bytes: bytes + [0xFC], javaOptions: "")
+        }
         let file = try LoginFile(bytes: bytes, javaOptions: "-Dx=1")
-        #expect(file.sections["KafkaServer"]?.map(\.options) == [["a": "ü", "b": "1/${y}", "c": "ü"]])
+        #expect(file.sections["KafkaServer"]?.map(\.options) == [["a": "ü", "b": "1/${y}"]])
         for path in ["/a", "=/a", "file:/a", "=file:///a"] {
             #expect(LoginFile.path(in: "-Djava.security.auth.login.config=\(path)") == "/a")
         }

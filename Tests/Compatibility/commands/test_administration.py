@@ -379,6 +379,8 @@ def test_offsets_are_reset_in_kafkas_forms(shell, topic, tmp_path):
     assert saved == f"{first},{topic},0,1\n{second},{topic},0,1\n"
     assert new("--from-file - --execute", input=f"{topic},0,99\n") == new("--to-current") == [3]
     (tmp_path / "saved.csv").write_text(saved, encoding="utf-16")
+    assert "save it as UTF-8" in shell.error(f"groups reset-offsets --all-groups --from-file {tmp_path}/saved.csv")
+    (tmp_path / "saved.csv").write_text(saved, encoding="utf-8-sig")
     shell.run(f"groups delete --group {second}")
     shell.run("groups reset-offsets --all-groups --execute --from-file", tmp_path / "saved.csv")
     described = shell.json(f"groups describe --group {first} --group {second}")

@@ -370,16 +370,17 @@ def test_runs_at_the_same_time_lose_no_ownership(files):
     assert files.steps("--prune-all", "--yes") == ["delete Topic"] * 10
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
-def test_a_config_map_with_files_from_windows_gives_the_same_plan(files, encoding):
+def test_a_config_map_with_files_from_windows_gives_the_same_plan(files):
     files.declare("one", "two")
     clean, file = files.run("--dry-run").stdout, files.folder / "all.yaml"
     (files.folder / "..2027").mkdir()
-    (files.folder / "..2027/all.yaml").write_bytes((file.read_text() + "---\n").replace("\n", "\r\n").encode(encoding))
+    (files.folder / "..2027/all.yaml").write_bytes((file.read_text() + "---\n").replace("\n", "\r\n").encode("utf-8-sig"))
     (files.folder / "..data").symlink_to("..2027")
     file.unlink()
     file.symlink_to("..data/all.yaml")
     assert files.run("--dry-run").stdout == clean
+    file.write_text("---\n", "utf-16")
+    assert "save it as UTF-8" in files.run(code=1).stderr
     (files.folder / "..data").unlink()
     assert "cannot read" in files.run(code=1).stderr
 

@@ -44,7 +44,7 @@ def test_nodes_and_commands_read_jks_stores_also_from_pipes(apus, tmp_path, stor
     lines = [f"ssl.keystore.location={stores}/key-password.jks", "ssl.keystore.password=secret", "ssl.key.password=grüße-key",
              f"ssl.truststore.location={stores}/trust.jks", "ssl.truststore.password=secret"]
     with serving(secured_node(apus, tmp_path, "SSL", [*lines, "ssl.client.auth=required"])) as node:
-        for encoding in ("utf-8-sig", "utf-16", "latin-1"):
+        for encoding in ("utf-8-sig", "latin-1"):
             file = client_file(tmp_path, "security.protocol=SSL", *lines, "ssl.truststore.location=/dev/fd/7", encoding=encoding)
             out = run("bash", "-c", '"$0" topics list -b "$1" --command-config <(cat "$2") 7< <(cat "$3")',
                       apus, f"127.0.0.1:{node.port + 2}", file, stores / "trust.jks")
@@ -67,8 +67,8 @@ def test_a_pkcs12_key_has_the_certificate_with_its_id(apus, tmp_path):
 
 @pytest.fixture(scope="module")
 def umlauts(apus, tmp_path_factory):
-    """A node whose file is UTF-8. `java` has the password that Kafka reads from such a file, and no other."""
-    users = r'user_uta="grüße" user_java="gr\u00c3\u00bc\u00c3\u009fe"'
+    """`uta` has the password grüße, and `java` what Kafka reads if a file has that password in UTF-8."""
+    users = r'user_uta="gr\u00fc\u00dfe" user_java="gr\u00c3\u00bc\u00c3\u009fe"'
     lines = ["sasl.enabled.mechanisms=PLAIN", f"listener.name.sasl_plaintext.plain.sasl.jaas.config={PLAIN} {users};"]
     with serving(secured_node(apus, tmp_path_factory.mktemp("umlauts"), "SASL_PLAINTEXT", lines)) as node:
         yield node
@@ -79,23 +79,23 @@ def login_file(folder, user, password):
                        f'sasl.jaas.config={PLAIN} username="{user}" password="{password}";')
 
 
-def test_a_password_in_utf8_works_in_both_readings(umlauts, tmp_path):
-    for password, answer in [("grüße", b""), ("grüße".encode().decode("latin-1"), b""), ("grusse", None)]:
+def test_a_password_in_utf8_has_one_reading(umlauts, tmp_path):
+    for password, answer in [("grüße", b""), ("grüße".encode().decode("latin-1"), None), ("grusse", None)]:
         raw = Raw(umlauts.port + 2)
         raw.handshake("PLAIN", 0)
         raw.send(f"\0uta\0{password}".encode())
         assert raw.receive() == answer
-    for user in ("uta", "java"):
-        out = command(umlauts, "topics", "list", "--command-config", login_file(tmp_path, user, "grüße"), offset=2)
+    for user, password in [("uta", "grüße"), ("java", r"gr\u00c3\u00bc\u00c3\u009fe")]:
+        out = command(umlauts, "topics", "list", "--command-config", login_file(tmp_path, user, password), offset=2)
         assert out.returncode == 0, out.stderr
-    out = command(umlauts, "topics", "list", "--command-config", login_file(tmp_path, "uta", "größe"), offset=2)
-    assert out.returncode == 1 and b"Invalid username or password" in out.stderr
+    out = command(umlauts, "topics", "list", "--command-config", login_file(tmp_path, "java", "grüße"), offset=2)
+    assert out.returncode == 1 and b"Invalid username or password" in out.stderr and b"write its reading" in out.stderr
 
 
 @pytest.mark.long
 @needs_kafka
 def test_the_tools_of_kafka_log_in_with_umlauts_and_change_loggers(umlauts, tmp_path):
-    to = ["--bootstrap-server", f"127.0.0.1:{umlauts.port + 2}", "--command-config", login_file(tmp_path, "uta", "grüße")]
+    to = ["--bootstrap-server", f"127.0.0.1:{umlauts.port + 2}", "--command-config", login_file(tmp_path, "java", "grüße")]
     loggers = ["--entity-type", "broker-loggers", "--entity-name", "1"]
     kafka_tool("configs", *to, *loggers, "--alter", "--add-config", "kafka.controller=WARN")
     assert " controller=WARN" in kafka_tool("configs", *to, *loggers, "--describe")

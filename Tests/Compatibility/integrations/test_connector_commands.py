@@ -82,7 +82,10 @@ def test_a_connector_is_created_shown_changed_and_deleted(run, worker):
 
 def test_careless_configs_are_read_as_meant_or_refused(run, worker, tmp_path):
     file, config = tmp_path / "db", CONFIG | {"host": "café"}
-    for encoding in ["utf-8", "utf-8-sig", "utf-16", "latin-1"]:
+    for encoding in ["utf-16", "latin-1"]:
+        file.write_text("host=café\n", encoding=encoding)
+        assert "save it as UTF-8" in run("connectors create db -f", file, code=1)
+    for encoding in ["utf-8", "utf-8-sig"]:
         worker.configs.clear()
         file.write_text("".join(f"{key}={value}\n" for key, value in config.items()), encoding=encoding)
         run("connectors create db -f", file)

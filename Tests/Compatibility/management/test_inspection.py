@@ -225,7 +225,7 @@ def test_a_byte_order_mark_is_not_part_of_a_secret(cluster, api, receivers, tmp_
     url.write_text(f"{receivers.url}/saved\r\n", "utf-8-sig")
     for text, encoding in [("SEC1", "utf-16"), ("SEC1", "utf-16-le"), ("SEC1\nSEC2", "utf-8"), ("\n", "utf-8")]:
         secret.write_text(text, encoding)
-        assert "must have one line of UTF-8 text" in command(cluster, *add).stderr
+        assert ("must have one line" if encoding == "utf-8" else "save it as UTF-8") in command(cluster, *add).stderr
     secret.write_text("SEC1\r\n", "utf-8-sig")
     succeed(cluster, *add)
     [post] = wait_until(lambda: command(cluster, "alerts", "test", "saved") and receivers.at("/saved"), 20, "the test is sent")

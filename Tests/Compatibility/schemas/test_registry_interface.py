@@ -202,12 +202,15 @@ def test_another_scale_is_refused_and_a_check_warns_of_a_dropped_one(node):
     ("a.avsc", {"schema": '// Café\n{"type": "record", "name": "R",\n"doc": "Café", "fields": []}\n'}),
     ("a.json", {"schemaType": "JSON", "schema": '{\n"title": "Café"\n}\n'}),
     ("a.proto", protobuf('// Café\nsyntax = "proto3";\nmessage R {}\n'))])
-def test_a_file_gives_the_same_schema_however_it_is_saved(node, tmp_path, name, schema, encoding):
+def test_a_file_gives_the_same_schema_or_a_message_about_its_encoding(node, tmp_path, name, schema, encoding):
     subject, file = fresh(), tmp_path / name
     expected = node.registry.register(subject, schema)
     for end in "\n", "\r\n", "\r":
         file.write_bytes(schema["schema"].replace("\n", end).encode(encoding))
-        assert node.shell.json(f"schemas register {subject} --file", file)["id"] == expected
+        if encoding.startswith("utf-8"):
+            assert node.shell.json(f"schemas register {subject} --file", file)["id"] == expected
+        else:
+            assert "save it as UTF-8" in node.shell.error(f"schemas register {subject} --file {file}")
 
 
 def test_an_empty_file_is_refused(node):

@@ -187,6 +187,12 @@ def test_wrong_credentials_are_refused_alike_and_logged_without_them(cluster):
     assert [[text.split()[0] for text in texts] for texts in challenges] == [["Basic", "Bearer"], ["Bearer"]]
 
 
+def test_a_login_in_latin1_is_refused_with_the_cause(cluster):
+    login = "Basic " + base64.b64encode("alice:grüße".encode("latin-1")).decode()
+    status, body, _ = call(cluster, "GET", "/v3/clusters", login=login)
+    assert status == 401 and "send them as UTF-8" in body["message"]
+
+
 def test_a_session_belongs_to_one_listener_of_one_node_and_ends_with_the_logout(cluster):
     create_topic(cluster, "logout", "alice")
     session = log_in(cluster, basic("alice"))

@@ -68,13 +68,6 @@ package struct ConfigProviders {
                 let given = property
                 property.value = try self.resolve(property.value, providers)
                 if property.value != given.value { property.unresolved = own + [given] }
-                if case .java(let text) = property.otherReading {
-                    // The paths of variables exist only in the reading that was just resolved.
-                    let hasPlainVariables = text.split(separator: "${").dropFirst().allSatisfy { rest in
-                        rest.prefix { $0 != "}" }.allSatisfy(\.isASCII)
-                    }
-                    property.otherReading = hasPlainVariables ? .java(try self.resolve(text, providers)) : nil
-                }
             } catch {
                 throw ConfigurationError(error.code, "\(property.origin): \(property.key): \(error.message)")
             }
@@ -133,11 +126,11 @@ package struct ConfigProviders {
         switch provider.kind {
         case .file:
             guard self.isAllowed(path, by: provider.restriction) else { return nil }
-            return try PropertyFile.parse(FileText.unicode(try self.file(path)), file: path)[key]?.value
+            return try PropertyFile.parse(FileText.decode(self.file(path), file: path), file: path)[key]?.value
         case .directory:
             let file = "\(path)/\(key)"
             guard !path.isEmpty, !key.contains("/"), self.isAllowed(file, by: provider.restriction) else { return nil }
-            return FileText.unicode(try self.file(file))
+            return try FileText.decode(self.file(file), file: file)
         case .environment:
             do {
                 let isAllowed = try provider.restriction.map { try JavaPattern($0).matches(key) } ?? true

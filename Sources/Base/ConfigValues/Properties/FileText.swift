@@ -1,14 +1,18 @@
 import Core
 
-/// The text of a file that a person has saved, in whatever encoding the editor has chosen.
+/// Turns the bytes of a file into text. Files are UTF-8, except for the properties files of Java.
 package enum FileText {
     private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
-    /// The text of a file that Java reads as UTF-8. A line that is not valid UTF-8 is ISO-8859-1.
-    package static func unicode(_ bytes: [UInt8]) -> String {
-        self.wide(bytes)
-            ?? self.withoutMarks(bytes).split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-            .map { String(validating: $0, as: UTF8.self) ?? self.latin1($0) }.joined(separator: "\n")
+    /// The text of a file in UTF-8, without byte order marks.
+    ///
+    /// - Throws: `unreadableFile` for another encoding. The error does not quote the text, which may be secret.
+    package static func decode(_ bytes: [UInt8], file: String) throws(ConfigurationError) -> String {
+        try self.requireNoZeros(bytes, file: file)
+        guard let text = String(validating: self.withoutMarks(bytes), as: UTF8.self) else {
+            throw ConfigurationError(.unreadableFile, "\(file) is not UTF-8 text; save it as UTF-8")
+        }
+        return text
     }
 
     /// One character for each byte: ISO-8859-1.
@@ -17,7 +21,9 @@ package enum FileText {
     }
 
     /// Removes the byte order mark of UTF-8 from the start of each line. Concatenated files have several.
-    static func withoutMarks(_ bytes: [UInt8]) -> [UInt8] {
+    package static func withoutMarks(_ bytes: some Sequence<UInt8>) -> [UInt8] {
+        let bytes = Array(bytes)
+        guard bytes.contains(self.byteOrderMark[0]) else { return bytes }
         var result: [UInt8] = []
         var rest = bytes[...]
         while let byte = rest.first {
@@ -32,46 +38,10 @@ package enum FileText {
         return result
     }
 
-    /// The text of a file in UTF-16 or UTF-32; nil for other files. Such a file begins with a byte order mark or with an
-    /// ASCII character.
-    static func wide(_ bytes: [UInt8]) -> String? {
-        for (width, isBigEndian) in [(4, false), (4, true), (2, false), (2, true)] where bytes.count >= width {
-            func unit(at start: Int) -> UInt32 {
-                let part = bytes[start..<start + width]
-                return (isBigEndian ? Array(part) : part.reversed()).reduce(0) { $0 << 8 | UInt32($1) }
-            }
-            guard unit(at: 0) == 0xFEFF || (1..<0x80).contains(unit(at: 0)) else { continue }
-            let units = stride(from: 0, through: bytes.count - width, by: width).map(unit).filter { $0 != 0xFEFF }
-            return width == 4
-                ? String(decoding: units, as: UTF32.self)
-                : String(decoding: units.map { UInt16(truncatingIfNeeded: $0) }, as: UTF16.self)
-        }
-        return nil
-    }
-
-    /// A properties file in UTF-16 or UTF-32 as one in ASCII with the same values. Other files are unchanged.
-    package static func narrowed(_ bytes: [UInt8]) -> [UInt8] {
-        self.wide(bytes).map { self.ascii($0) } ?? bytes
-    }
-
-    /// The text of a properties file, which has the same values when it is saved as UTF-8.
-    package static func properties(_ bytes: [UInt8]) -> String {
-        self.withoutMarks(self.narrowed(bytes)).split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-            .map { (line: ArraySlice<UInt8>) -> String in
-                String(validating: line, as: UTF8.self) ?? self.latin1(self.ascii(self.latin1(line)))
-            }.joined(separator: "\n")
-    }
-
-    private static func ascii(_ text: String) -> [UInt8] {
-        var result: [UInt8] = []
-        var isEscaped = false
-        for scalar in text.unicodeScalars {
-            // A backslash before such a character means nothing, and must not escape the one that is added.
-            if isEscaped, !scalar.isASCII { result.removeLast() }
-            result += (scalar.isASCII ? String(scalar) : self.escaped(String(scalar))).utf8
-            isEscaped = scalar == "\\" && !isEscaped
-        }
-        return result
+    /// UTF-16 would otherwise pass for text with a zero after each letter.
+    static func requireNoZeros(_ bytes: [UInt8], file: String) throws(ConfigurationError) {
+        guard bytes.contains(0) else { return }
+        throw ConfigurationError(.unreadableFile, "\(file) has zero bytes, as in UTF-16; save it as UTF-8")
     }
 
     /// `text` with an escape of a properties file for each character that is not visible ASCII.

@@ -60,7 +60,7 @@ package struct Property: Hashable, Sendable {
 
     package enum Reading: Hashable, Sendable {
         /// As ISO-8859-1.
-        case java(String)
+        case java
         case unicode(String)
     }
 

@@ -17,7 +17,7 @@ extension Property {
             }.joined(separator: ",")
         } else if unicode.contains("${") || Self.keepsUnicode(self.key) {
             chosen.value = unicode
-            chosen.otherReading = .java(self.value)
+            chosen.otherReading = .java
         } else {
             chosen.otherReading = .unicode(unicode)
         }

@@ -8,18 +8,18 @@ package enum PropertyFile {
     /// The maximum size of a file: 1 MiB.
     package static let bytesMax = 1 << 20
 
-    /// Parses a file. It is ISO-8859-1, as in Java, unless it is UTF-16 or UTF-32. Byte order marks are skipped.
+    /// Parses a file. It is ISO-8859-1, as in Java. Byte order marks are skipped.
     /// `Property.choosing` decides about values in UTF-8.
     ///
     /// - Parameter exists: whether a path exists.
-    /// - Throws: like the parser of text.
+    /// - Throws: like the parser of text, and for UTF-16.
     package static func parse(
         _ bytes: [UInt8], file: String, exists: (String) -> Bool = { _ in false }
     ) throws(ConfigurationError) -> Properties {
         guard bytes.count <= self.bytesMax else {
             throw ConfigurationError(.fileTooLarge, "\(file): larger than \(self.bytesMax) bytes")
         }
-        if let text = FileText.wide(bytes) { return try self.parse(text, file: file) }
+        try FileText.requireNoZeros(bytes, file: file)
         var properties = Properties()
         for line in Self.logicalLines(of: FileText.latin1(FileText.withoutMarks(bytes))) {
             let origin = PropertyOrigin.file(file, line: line.number)

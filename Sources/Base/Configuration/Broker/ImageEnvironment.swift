@@ -81,7 +81,7 @@ package struct ImageEnvironment: Sendable {
             guard let name = self[variable] else { continue }
             let path = name.hasPrefix("/") ? name : "\(Self.secretsDirectory)/\(name)"
             do throws(ConfigurationError) {
-                let value = key.hasSuffix(".location") ? path : FileText.unicode(try file(path)).trimmed
+                let value = try key.hasSuffix(".location") ? path : FileText.decode(file(path), file: path).trimmed
                 properties.set(Property(key: key, value: value, origin: .variable(variable)))
             } catch {
                 throw ConfigurationError(error.code, "\(variable): \(error.message)")

@@ -26,7 +26,7 @@ extension BrokerConfiguration {
         if let text = self.layers.text(key) {
             let module: LoginModule
             do throws(ConfigurationError) {
-                module = try LoginModule(text, otherReading: self.layers.properties[key]?.otherReading)
+                module = try LoginModule(text)
             } catch {
                 throw ConfigurationError(error.code, "\(self.layers.origin(key)): \(key): \(error.message)")
             }
@@ -34,6 +34,14 @@ extension BrokerConfiguration {
                 throw ConfigurationError(
                     .unsupported, "\(self.layers.origin(key)): \(key): expected the class \(className) for \(mechanism)"
                 )
+            }
+            let areUsersASCII = module.users.allSatisfy { ($0.key + $0.value).allSatisfy(\.isASCII) }
+            guard areUsersASCII || self.layers.properties[key]?.otherReading != .java else {
+                throw ConfigurationError(
+                    .invalidValue,
+                    "\(self.layers.origin(key)): \(key): a user or password is saved as UTF-8, which Java reads as other "
+                        + #"characters; write what clients send with escapes: \u00fc for ü, or \u00c3\u00bc if "#
+                        + "Java clients have ü in a properties file in UTF-8")
             }
             return module
         }

@@ -5,8 +5,6 @@
 package struct LoginModule: Hashable, Sendable, CustomStringConvertible {
     package var className: String
     package var options: [String: String]
-    /// The options as Java reads them from a properties file in UTF-8; empty if they do not differ.
-    private var javaOptions: [String: String] = [:]
 
     private static let flags: Set<String> = ["required", "requisite", "sufficient", "optional"]
 
@@ -20,18 +18,6 @@ package struct LoginModule: Hashable, Sendable, CustomStringConvertible {
             throw Self.malformed("JAAS config property contains \(modules.count) login modules, should be 1 module")
         }
         self = module
-    }
-
-    /// Parses `text`, and remembers how Java reads the same property.
-    init(_ text: String, otherReading: Property.Reading?) throws(ConfigurationError) {
-        try self.init(text)
-        guard case .java(let java) = otherReading else { return }
-        do throws(ConfigurationError) {
-            self.javaOptions = try LoginModule(java).options
-        } catch {
-            // Java cannot parse the entry either, so no Java client sends its reading.
-            return
-        }
     }
 
     /// Parses a module that begins with `first`. Returns nil if `first` is `end`.
@@ -77,18 +63,6 @@ package struct LoginModule: Hashable, Sendable, CustomStringConvertible {
         return users
     }
 
-    /// For each of `users`, the name and the password that a Java client sends if its file has the same bytes as this
-    /// node's. Empty if they are the same for all.
-    package var usersOfJava: [String: (name: String, password: String)] {
-        var users: [String: (name: String, password: String)] = [:]
-        for user in self.users.keys {
-            for name in [user, FileText.latin1(user.utf8)] where users[user] == nil {
-                users[user] = self.javaOptions["user_\(name)"].map { (name, $0) }
-            }
-        }
-        return users
-    }
-
     /// The first component of the servers' Kerberos principals: the option `serviceName`, or `configured`, the value of
     /// `sasl.kerberos.service.name`.
     package func kerberosServiceName(configured: String?) throws(ConfigurationError) -> String {
@@ -123,7 +97,7 @@ package struct LoginFile: Hashable, Sendable {
 
     /// Parses a file. Java reads it as UTF-8, and replaces `${name}` in values by the system property of that name.
     package init(bytes: [UInt8], javaOptions: String) throws(ConfigurationError) {
-        try self.init(FileText.unicode(bytes))
+        try self.init(FileText.decode(bytes, file: "the JAAS file"))
         self.sections = self.sections.mapValues { modules in
             modules.map { module in
                 var expanded = module

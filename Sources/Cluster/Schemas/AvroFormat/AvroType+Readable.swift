@@ -1,3 +1,4 @@
+import Configuration
 import Core
 import Wire
 
@@ -139,6 +140,6 @@ extension AvroType {
     }
 
     private static func codePoints(_ bytes: [UInt8]) -> ExactJSON {
-        .text(String(decoding: bytes.map { UInt16($0) }, as: UTF16.self))
+        .text(FileText.latin1(bytes))
     }
 }

@@ -1,3 +1,4 @@
+import Configuration
 package import Core
 import Wire
 
@@ -27,8 +28,7 @@ package struct ProtobufSchema: ParsedSchema {
 
     /// Every statement has a semicolon or a brace, so only a comment can be both text and Base64.
     private static func read(_ text: String) throws(SchemaError) -> ProtoFile {
-        let byteOrderMark = "\u{FEFF}".utf8
-        let bytes = Array(text.utf8.dropFirst(text.utf8.starts(with: byteOrderMark) ? byteOrderMark.count : 0))
+        let bytes = FileText.withoutMarks(text.utf8)
         var letters = bytes.filter { !$0.isLineEnd }.drop(while: \.isSpace)
         while letters.last?.isSpace == true { letters.removeLast() }
         guard letters.first != UInt8(ascii: "/"), let descriptor = Base64.decode(letters) else {

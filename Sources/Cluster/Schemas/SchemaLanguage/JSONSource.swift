@@ -1,3 +1,4 @@
+import Configuration
 import Core
 
 /// The JSON text of a schema as an editor saves it. Lines are counted only for a refusal, by reading the text again.
@@ -19,8 +20,7 @@ package struct JSONSource {
 
     /// - Parameter allowsComments: whether the two kinds of comments of Java may stand wherever space may.
     package init(_ text: String, allowsComments: Bool) {
-        let mark = "\u{FEFF}".utf8
-        self.bytes = Array(text.utf8.dropFirst(text.utf8.starts(with: mark) ? mark.count : 0))
+        self.bytes = FileText.withoutMarks(text.utf8)
         if allowsComments { self.blankComments() }
     }
 

@@ -3,14 +3,6 @@ import Messages
 import System
 import Wire
 
-/// Java reads a password from a properties file as ISO-8859-1, and other programs as UTF-8. The peer may expect either.
-enum PasswordReading {
-    case asGiven
-    /// The channel connects again without telling its observer.
-    case rejectedAsGiven
-    case latin1
-}
-
 /// SASL authentication before the first request, and re-authentication before the session expires (KIP-368).
 extension RequestChannel {
     /// The part of the session lifetime after which the channel re-authenticates, in percent.
@@ -35,7 +27,6 @@ extension RequestChannel {
     }
 
     private func beginExchange(_ login: ClientLogin) {
-        let login = self.reading == .latin1 ? login.readAsLatin1 ?? login : login
         self.answer([], login.begin(host: self.configuration.host), lifetime: 0)
     }
 
@@ -95,9 +86,7 @@ extension RequestChannel {
     }
 
     private func rejected(_ reason: String) {
-        let triesOther = self.reading == .asGiven && !self.isOpen && self.configuration.login?.readAsLatin1 != nil
-        self.reading = triesOther ? .rejectedAsGiven : .asGiven
-        self.fail(reason)
+        self.fail(self.configuration.login?.isASCII == false ? reason + ClientLogin.encodingAdvice : reason)
     }
 
     private func fail(_ reason: String) {

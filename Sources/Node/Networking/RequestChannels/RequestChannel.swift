@@ -76,8 +76,6 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
     var held: [() -> Void]?
     var renewal: TimerID?
     private var bareReply: (timer: TimerID, complete: ([UInt8]) -> Void)?
-    /// Which reading of a password that is not ASCII the next login uses.
-    var reading = PasswordReading.asGiven
 
     package init(
         to peer: NodeID, _ configuration: OutgoingConfiguration, network: Network, loop: EventLoop, clientID: String,
@@ -379,10 +377,6 @@ extension RequestChannel {
         self.pending = []
         for pending in failed { self.complete(pending, with: .failure(.disconnected(reason))) }
         self.endRenewal()
-        if self.reading == .rejectedAsGiven, !self.isClosed {
-            self.reading = .latin1
-            return self.open()
-        }
         if !self.isClosed {
             let wait = self.backoff.failed(using: &self.random)
             self.retry = self.loop.schedule(after: wait) { [weak self] in self?.open() }

@@ -44,7 +44,7 @@ final class TLSContext: @unchecked Sendable {
         apus_tls_read_buffer(raw, Self.readBufferBytes)
         if isServer, configuration.identity == nil { throw TLSError(reason: "a TLS server needs a certificate") }
         if let identity = configuration.identity {
-            try Self.inBothReadings { reading throws(TLSError) in try self.use(identity, reading) }
+            try Self.advising(on: identity.passwords) { () throws(TLSError) in try self.use(identity) }
         }
         switch configuration.clientAuthentication {
         case _ where !isServer: apus_tls_verify_peer(raw, 2)
@@ -53,7 +53,9 @@ final class TLSContext: @unchecked Sendable {
         case .required: apus_tls_verify_peer(raw, 2)
         }
         if !isServer || configuration.clientAuthentication != .none {
-            try Self.inBothReadings { reading throws(TLSError) in try self.trust(configuration.trust, reading) }
+            try Self.advising(on: configuration.trust.passwords) { () throws(TLSError) in
+                try self.trust(configuration.trust)
+            }
         }
         try self.setCiphers(of: configuration)
     }
@@ -88,18 +90,17 @@ final class TLSContext: @unchecked Sendable {
 // MARK: Keys and certificates
 
 extension TLSContext {
-    private func use(_ identity: TLSConfiguration.Identity, _ reading: (String) -> String) throws(TLSError) {
+    private func use(_ identity: TLSConfiguration.Identity) throws(TLSError) {
         switch identity {
         case .pem(let chain, let key, let password):
             try self.usePEM(
                 chain: Array(PEMText.lines(of: chain).utf8), key: Array(PEMText.lines(of: key).utf8),
-                password: password.map(reading), what: "the certificate")
+                password: password, what: "the certificate")
         case .pemFile(let path, let password):
             let text = try Self.readFile(path, into: &self.files.keyStore)
-            try self.usePEM(chain: text, key: text, password: password.map(reading), what: path)
+            try self.usePEM(chain: text, key: text, password: password, what: path)
         case .pkcs12File(let path, let password, let keyPassword):
             let bytes = try Self.readStore(path, into: &self.files.keyStore)
-            let (password, keyPassword) = (reading(password), keyPassword.map(reading))
             if JavaKeyStore.matches(bytes) {
                 try self.useJavaStore(bytes, of: path, password: password, keyPassword: keyPassword)
             } else {
@@ -134,7 +135,7 @@ extension TLSContext {
         guard result == 1 else { throw Self.failure("loading the key and certificate of \(what)") }
     }
 
-    private func trust(_ trust: TLSConfiguration.Trust, _ reading: (String) -> String) throws(TLSError) {
+    private func trust(_ trust: TLSConfiguration.Trust) throws(TLSError) {
         let server: Int32 = self.isServer ? 1 : 0
         switch trust {
         case .system:
@@ -159,10 +160,10 @@ extension TLSContext {
         case .pkcs12File(let path, let password):
             let bytes = try Self.readStore(path, into: &self.files.trustStore)
             if JavaKeyStore.matches(bytes) {
-                return try self.trustJavaStore(bytes, of: path, password: reading(password))
+                return try self.trustJavaStore(bytes, of: path, password: password)
             }
             try Self.checkStore(
-                apus_tls_trust_pkcs12(self.raw, bytes, Int32(bytes.count), reading(password), server),
+                apus_tls_trust_pkcs12(self.raw, bytes, Int32(bytes.count), password, server),
                 "loading the trusted certificates of \(path)", kind: "truststore")
         }
     }
@@ -220,19 +221,13 @@ extension TLSContext {
 // MARK: Java's stores
 
 extension TLSContext {
-    /// Calls `load` again if it fails and Java reads the passwords differently from a properties file in UTF-8.
-    private static func inBothReadings(
-        _ load: (_ reading: (String) -> String) throws(TLSError) -> Void
-    ) throws(TLSError) {
-        var isSame = true
+    /// Calls `load`, and names the encoding as a possible cause of its error if a password is not ASCII.
+    private static func advising(on passwords: [String?], _ load: () throws(TLSError) -> Void) throws(TLSError) {
         do throws(TLSError) {
-            try load { password in
-                if password.readAsLatin1 != password { isSame = false }
-                return password
-            }
+            try load()
         } catch {
-            if isSame { throw error }
-            try load(\.readAsLatin1)
+            if passwords.compactMap({ $0 }).joined().allSatisfy(\.isASCII) { throw error }
+            throw TLSError(reason: error.reason + ClientLogin.encodingAdvice)
         }
     }
 
@@ -288,12 +283,21 @@ extension TLSContext {
     }
 }
 
-extension String {
-    /// The text that Java reads from a properties file that has this text in UTF-8.
-    fileprivate var readAsLatin1: String { String(decoding: self.utf8.map(UInt16.init), as: UTF16.self) }
+extension TLSConfiguration.Identity {
+    fileprivate var passwords: [String?] {
+        switch self {
+        case .pem(_, _, let password), .pemFile(_, let password): [password]
+        case .pkcs12File(_, let password, let keyPassword): [password, keyPassword]
+        }
+    }
 }
 
 extension TLSConfiguration.Trust {
+    fileprivate var passwords: [String?] {
+        guard case .pkcs12File(_, let password) = self else { return [] }
+        return [password]
+    }
+
     /// The certificates as PEM text, for other libraries; empty for those of the system. Blocks on the disk.
     package func pemText() throws(TLSError) -> String {
         guard self != .system else { return "" }

@@ -35,7 +35,7 @@ struct FolderMove {
     /// - Throws: `folder` if the node would still write to the data of the original.
     func rewritten(_ bytes: [UInt8], of node: Int) throws(LocalClusterError) -> [UInt8] {
         try LocalCluster.check(folder: self.cluster.folder)
-        let result = self.replacingPaths(in: FileText.narrowed(bytes))
+        let result = self.replacingPaths(in: bytes)
         let file = self.cluster.propertiesFile(of: node)
         for original in self.formerPaths {
             let taken = self.cluster.nodes.flatMap {

@@ -135,9 +135,12 @@ package struct LocalCluster: Sendable {
         }
         var grown = self
         grown.layout.nodeCount = count
-        grown.layout.extraProperties =
-            self.layout.sharedProperties(in: FileText.properties(Array(first)))
-            + extraProperties
+        do throws(ConfigurationError) {
+            let text = try FileText.decode(Array(first), file: self.propertiesFile(of: 0))
+            grown.layout.extraProperties = self.layout.sharedProperties(in: text) + extraProperties
+        } catch {
+            throw LocalClusterError(.folder, error.message)
+        }
         for node in self.layout.nodeCount..<count {
             try grown.checkPorts(of: node)
             do {

@@ -27,7 +27,7 @@ enum AdminInput {
                 throw CommandFailure("\(self.name(of: path)) is too large: it has more than \(limit) bytes")
             }
         }
-        return bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(bytes.dropFirst(3)) : bytes
+        return bytes
     }
 
     /// What `read` makes of the JSON file that an option names; nil if the option is not given.
@@ -51,9 +51,14 @@ enum AdminInput {
         }
     }
 
-    /// The text of a plan or a list of offsets, also in the encodings that Windows writes.
-    static func text(of path: String) throws(CommandFailure) -> String {
-        FileText.unicode(try self.bytes(of: path, limit: self.jsonBytesMax))
+    /// The text of a file or a pipe; `-` is standard input.
+    static func text(of path: String, limit: Int = Self.jsonBytesMax) throws(CommandFailure) -> String {
+        let bytes = try self.bytes(of: path, limit: limit)
+        do {
+            return try FileText.decode(bytes, file: self.name(of: path))
+        } catch {
+            throw CommandFailure(error.message)
+        }
     }
 
     /// The entries of an option such as `a,b`, also if it is repeated.

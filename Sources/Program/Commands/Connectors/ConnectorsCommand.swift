@@ -227,8 +227,7 @@ enum ConnectorsCommand {
         var config: [String: JSONValue] = [:]
         var properties = Properties()
         if let path = parsed.value("--file") {
-            let bytes = try AdminInput.bytes(of: path, limit: PropertyFile.bytesMax)
-            let text = FileText.unicode(bytes)
+            let text = try AdminInput.text(of: path, limit: PropertyFile.bytesMax)
             if text.first(where: { !$0.isWhitespace }) == "{" {
                 do {
                     let json = try JSONValue(parsing: Array(text.utf8))

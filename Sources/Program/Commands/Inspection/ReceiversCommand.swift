@@ -56,8 +56,8 @@ enum ReceiversCommand {
     private static func secret(_ option: String, _ parsed: ParsedCommand) throws -> String? {
         guard let path = parsed.value("\(option)-file") else { return parsed.value(option) }
         guard !parsed.isGiven(option) else { throw parsed.misuse("give either \(option) or \(option)-file") }
-        let text = String(validating: try AdminInput.bytes(of: path, limit: 4096), as: UTF8.self)?.trimmed
-        guard let text, !text.isEmpty, text.utf8.allSatisfy({ $0 >= UInt8(ascii: " ") }) else {
+        let text = try AdminInput.text(of: path, limit: 4096).trimmed
+        guard !text.isEmpty, text.utf8.allSatisfy({ $0 >= UInt8(ascii: " ") }) else {
             throw CommandFailure("\(option)-file: \(path) must have one line of UTF-8 text")
         }
         return text

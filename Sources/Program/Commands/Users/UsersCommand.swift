@@ -167,7 +167,7 @@ enum UsersCommand {
                 throw CommandFailure("the passwords differ; nothing was changed")
             }
         } else {
-            bytes = try AdminInput.bytes(of: path, limit: self.passwordBytesMax)
+            bytes = Array(try AdminInput.text(of: path, limit: self.passwordBytesMax).utf8)
             if bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
             if bytes.last == UInt8(ascii: "\r") { bytes.removeLast() }
         }

@@ -27,6 +27,8 @@ final class RequestLogins: @unchecked Sendable {
         case password(user: String, password: String)
         case bearer(String)
         case session(SecretDigest)
+        /// Some clients, such as Python's requests, send a user and a password in ISO-8859-1.
+        case otherEncoding
 
         /// Parses the header `Authorization` (RFC 7617, RFC 6750).
         init?(_ header: String) {
@@ -40,12 +42,13 @@ final class RequestLogins: @unchecked Sendable {
             guard HTTPHeaders.matches(parts[0], "Basic"), let bytes = Base64.decode(parts[1].utf8),
                 let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
             else { return nil }
-            self = .password(user: Self.text(bytes[..<colon]), password: Self.text(bytes[(colon + 1)...]))
-        }
-
-        /// Some clients, such as Python's requests, send ISO-8859-1.
-        private static func text(_ bytes: ArraySlice<UInt8>) -> String {
-            String(validating: bytes, as: UTF8.self) ?? String(String.UnicodeScalarView(bytes.map(Unicode.Scalar.init)))
+            guard let user = String(validating: bytes[..<colon], as: UTF8.self),
+                let password = String(validating: bytes[(colon + 1)...], as: UTF8.self)
+            else {
+                self = .otherEncoding
+                return
+            }
+            self = .password(user: user, password: password)
         }
     }
 
@@ -119,6 +122,7 @@ final class RequestLogins: @unchecked Sendable {
             switch credential {
             case .password(let user, let password): login = self.security.login(user: user, password: password)
             case .bearer(let token): login = try self.security.login(bearer: token, now: self.loop.clock.wall)
+            case .otherEncoding: return (nil, "the user or the password is not UTF-8; send them as UTF-8")
             case .session, nil: login = nil
             }
         } catch {

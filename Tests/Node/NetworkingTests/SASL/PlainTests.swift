@@ -3,18 +3,14 @@ import Testing
 
 @Suite("PLAIN")
 struct PlainTests {
-    @Test("another spelling logs in as its user, unless it is the name of another user")
-    func spellings() throws {
-        try PlainPasswords.prepare()
-        let passwords = PlainPasswords(
-            ["jö": "ü", "uta": "ü", "a": "1", "b": "2"],
-            spellings: ["jö": ("jÃ¶", "Ã¼"), "uta": ("uta", "Ã¼"), "a": ("b", "1")])
-        let users = ["jö\0ü", "jÃ¶\0Ã¼", "jÃ¶\0ü", "uta\0ü", "uta\0Ã¼", "b\0" + "1"].map { token -> String? in
-            var exchange = ServerExchange.plain(passwords)
+    @Test("a password has one spelling")
+    func spellings() {
+        let users = ["jö\0ü", "jÃ¶\0Ã¼", "jö\0Ã¼"].map { token -> String? in
+            var exchange = ServerExchange.plain(PlainPasswords(["jö": "ü"]))
             guard case .success(let user, _) = exchange.receive([0] + token.utf8) else { return nil }
             return user.name
         }
-        #expect(users == ["jö", "jö", nil, "uta", "uta", nil])
+        #expect(users == ["jö", nil, nil])
     }
 
     private let passwords = PlainPasswords(["alice": "secret", " bob ": "ä b", "carol": "", "Kim": "secret"])

@@ -31,7 +31,12 @@ struct JavaKeyStoreTests {
         #expect(try self.load("key.jks", "secret") == "CN=node")
         #expect(try self.load("key.jceks", "secret") == "CN=node")
         #expect(try self.load("key-password.jks", "secret", key: "grüße-key") == "CN=node")
-        #expect(try self.load("key-latin1.jks", "grüße") == "CN=node")
+    }
+
+    @Test("a password is tried once, and the error tells how Java may have read it")
+    func encoding() throws {
+        #expect(try self.load("key-latin1.jks", "grüße").hasSuffix(#"write its reading: \u00c3\u00bc for ü"#))
+        #expect(try self.load("key-latin1.jks", "gr\u{c3}\u{bc}\u{c3}\u{9f}e") == "CN=node")
     }
 
     @Test("the wrong password and the missing key are named")

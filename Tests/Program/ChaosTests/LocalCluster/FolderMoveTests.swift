@@ -75,24 +75,15 @@ final class FolderMoveTests {
         #expect(mode as? Int == 0o600)
     }
 
-    @Test("keeps the values of a file in UTF-16 or UTF-32", arguments: [String.Encoding.utf16, .utf32BigEndian])
-    func wideFile(encoding: String.Encoding) throws {
-        try self.create("a", [#"broker.rack=ü\ü\\ü🐦"#], isOld: false)
-        let copy = try self.copy("a", to: "b")
-        let file = copy.propertiesFile(of: 0)
-        try String(contentsOfFile: file, encoding: .utf8).write(toFile: file, atomically: false, encoding: encoding)
-        try copy.followMove()
-        #expect(copy.config("log.dirs", of: 0) == "\(copy.folder)/0/data")
-        #expect(copy.config("broker.rack", of: 0) == #"üü\ü🐦"#)
-    }
-
-    @Test(
-        "gives a new broker the values of a file in UTF-16 or Latin-1", arguments: [String.Encoding.utf16, .isoLatin1])
+    @Test("gets no new broker from a file in UTF-16 or Latin-1", arguments: [String.Encoding.utf16, .isoLatin1])
     func growth(encoding: String.Encoding) throws {
         try self.create("a", ["ssl.key.password=grüße"], isOld: false)
         var cluster = try LocalCluster(opening: "\(self.root)/a", program: "/bin/true")
         let file = cluster.propertiesFile(of: 0)
-        try String(contentsOfFile: file, encoding: .utf8).write(toFile: file, atomically: false, encoding: encoding)
+        let text = try String(contentsOfFile: file, encoding: .utf8)
+        try text.write(toFile: file, atomically: false, encoding: encoding)
+        #expect(throws: LocalClusterError(.folder, "")) { try cluster.grow(to: 2, extraProperties: []) }
+        try text.write(toFile: file, atomically: false, encoding: .utf8)
         try cluster.grow(to: 2, extraProperties: [])
         #expect(cluster.config("ssl.key.password", of: 1) == "grüße")
     }

@@ -37,8 +37,7 @@ package struct FormattedDirectories: Hashable, Sendable {
                     found.problems.append("\(path) is not formatted.")
                     continue
                 }
-                var text = bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
-                if text.unicodeScalars.first == "\u{feff}" { text.unicodeScalars.removeFirst() }
+                let text = String(decoding: FileText.withoutMarks(bytes.array), as: UTF8.self)
                 found.properties[path] = try PropertyFile.parse(text, file: file).values
             } catch {
                 throw StorageFormatError(.unreadable, "\(path) is unreadable: \(error)")

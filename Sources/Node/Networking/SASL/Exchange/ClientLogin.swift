@@ -54,14 +54,14 @@ package final class ClientLogin: Sendable, CustomStringConvertible {
         return ClientLogin(bearer: .bearerMessage(try login.message()))
     }
 
-    /// The credentials as Java reads them from a properties file in UTF-8; nil if that makes no difference. Servers and SCRAM
-    /// credentials that were set up with Java expect these.
-    package var readAsLatin1: ClientLogin? {
-        guard case .password(let password) = self.credentials,
-            (self.user + password).utf8.contains(where: { $0 >= 0x80 })
-        else { return nil }
-        func read(_ text: String) -> String { String(decoding: text.utf8.map(UInt16.init), as: UTF16.self) }
-        return ClientLogin(self.mechanism, user: read(self.user), password: read(password), isToken: self.isToken)
+    /// Ends the error for a rejected password that is not ASCII.
+    static let encodingAdvice =
+        #"; if Java has read the password from a properties file in UTF-8, write its reading: \u00c3\u00bc for ü"#
+
+    /// Whether the user and the password are the same in UTF-8 and ISO-8859-1.
+    var isASCII: Bool {
+        guard case .password(let password) = self.credentials else { return true }
+        return (self.user + password).allSatisfy(\.isASCII)
     }
 
     package var description: String { "\(self.mechanism.rawValue) as \(self.user)" }

@@ -4,36 +4,20 @@ import CSASL
 package struct PlainPasswords: Sendable, CustomStringConvertible {
     /// By the bytes of the user name, because strings with different bytes may be equal. Otherwise a user could
     /// authenticate with an equivalent name to which no ACL applies.
-    private let accounts: [[UInt8]: Account]
-
-    private struct Account {
-        /// The name of the principal.
-        let user: String
-        var passwords: [[UInt8]]
-    }
+    private let accounts: [[UInt8]: [UInt8]]
 
     package var description: String { "PlainPasswords([hidden])" }
 
-    /// - Parameters:
-    ///   - passwords: the passwords by user name.
-    ///   - spellings: a further name and password with which a client logs in as that user, unless another user has the name.
-    package init(_ passwords: [String: String], spellings: [String: (name: String, password: String)] = [:]) {
-        var accounts: [[UInt8]: Account] = [:]
-        for (user, password) in passwords {
-            accounts[Array(user.utf8)] = Account(user: user, passwords: [Array(password.utf8)])
-        }
-        for (user, spelling) in spellings {
-            var account = accounts[Array(spelling.name.utf8)] ?? Account(user: user, passwords: [])
-            guard account.user.utf8.elementsEqual(user.utf8) else { continue }
-            account.passwords.append(Array(spelling.password.utf8))
-            accounts[Array(spelling.name.utf8)] = account
-        }
+    /// - Parameter passwords: the passwords by user name.
+    package init(_ passwords: [String: String]) {
+        var accounts: [[UInt8]: [UInt8]] = [:]
+        for (user, password) in passwords { accounts[Array(user.utf8)] = Array(password.utf8) }
         self.accounts = accounts
     }
 
     /// A hash of the user's password; nil if there is no such user. It has no salt, so it must not leave the process.
     package func fingerprint(of user: String) -> [UInt8]? {
-        self.accounts[Array(user.utf8)]?.passwords.first.map { ScramFunction.sha256.hash($0) }
+        self.accounts[Array(user.utf8)].map { ScramFunction.sha256.hash($0) }
     }
 
     /// Initializes the SASL library once per process. Call it before the first authentication, and preferably before
@@ -49,23 +33,23 @@ package struct PlainPasswords: Sendable, CustomStringConvertible {
 
     /// The result of a password check. Exists during one call of the library.
     private final class Finding {
-        let accounts: [[UInt8]: Account]
+        let accounts: [[UInt8]: [UInt8]]
         var user: String?
         var isEmpty = false
 
-        init(_ accounts: [[UInt8]: Account]) {
+        init(_ accounts: [[UInt8]: [UInt8]]) {
             self.accounts = accounts
         }
 
         func check(_ name: UnsafePointer<CChar>, _ password: UnsafeRawBufferPointer) -> Bool {
             let name = String(cString: name)
             self.isEmpty = name.isEmpty || password.isEmpty
-            guard !self.isEmpty, let account = self.accounts[Array(name.utf8)],
-                account.passwords.contains(where: { areEqualSecrets($0, Array(password)) })
+            guard !self.isEmpty, let expected = self.accounts[Array(name.utf8)],
+                areEqualSecrets(expected, Array(password))
             else {
                 return false
             }
-            self.user = account.user
+            self.user = name
             return true
         }
     }

@@ -118,7 +118,7 @@ extension LoginPolicy {
                 return entry
             }
             try PlainPasswords.prepare()
-            entry.passwords = PlainPasswords(module.users, spellings: module.usersOfJava)
+            entry.passwords = PlainPasswords(module.users)
             return entry
         } catch let error as StartError {
             throw error
