@@ -26,14 +26,15 @@ package enum Base64 {
     package static func decode(_ text: some Collection<UInt8>) -> [UInt8]? {
         guard text.count % 4 == 0 else { return nil }
         let text = Array(text)
+        let paddingCount = text.suffix(2).count { $0 == self.padding }
         var bytes = [UInt8](repeating: 0, count: text.count / 4 * 3)
-        guard EVP_DecodeBlock(&bytes, text, Int32(text.count)) >= 0 else { return nil }
-        bytes.removeLast(text.suffix(2).count { $0 == self.padding })
         // OpenSSL also accepts blanks around the text, padding within it, and unused bits that are not 0.
-        let isCanonical = self.encode(bytes).withUnsafeBytes { encoded in
-            text.withUnsafeBytes { encoded.hasSameBytes(as: $0) }
-        }
-        return isCanonical ? bytes : nil
+        guard EVP_DecodeBlock(&bytes, text, Int32(text.count)) == bytes.count,
+            memchr(text, Int32(self.padding), text.count - paddingCount) == nil,
+            bytes.suffix(paddingCount).allSatisfy({ $0 == 0 })
+        else { return nil }
+        bytes.removeLast(paddingCount)
+        return bytes
     }
 
     /// Decodes Base64url without padding (RFC 7515).
