@@ -50,9 +50,9 @@ def chart(default_chart):
 
 @pytest.fixture(scope="session")
 def released_chart(tmp_path_factory):
-    """The directory of the chart of 0.3.0."""
+    """The directory of the chart of the previous release."""
     folder = tmp_path_factory.mktemp("released")
-    commit = re.search(r"0\.3\.0=(\w+)", (ROOT / "scripts" / "earlier_releases.sh").read_text())[1]
+    commit = re.search(r"commit=(\w+)", (ROOT / "scripts" / "previous_release.sh").read_text())[1]
     succeed("git", "-C", ROOT, "archive", "--output", folder / "chart.tar", f"{commit}:packaging/helm")
     succeed("tar", "-xf", "chart.tar", cwd=folder)
     return folder / "apus"

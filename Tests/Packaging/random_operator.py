@@ -89,8 +89,7 @@ class RandomOperator:
 
     def settle(self):
         self.invariants.check_nodes()
-        # The script also runs beside the keeper.
-        if self.random.random() < 0.3 or not self.release.api.list("deployments"):
+        if not self.release.api.list("deployments"):
             self.release.roll()
         self.release.wait_until_current()
         assert self.invariants.brokers() == self.values["brokers"]

@@ -5,7 +5,7 @@ import json
 import sys
 
 import yaml
-from cluster import ROOT, wait_until
+from cluster import wait_until
 from hosts import GET, attempt, succeed
 from pod_network import is_ready
 
@@ -48,9 +48,9 @@ class Release:
         return self.run("helm", verb, "kafka", *words, **options)
 
     def arguments(self, chart=None):
-        """A chart with the required values. That of 0.3.0 knows no logins."""
+        """A chart with the required values. That of 0.4.0 generates no logins."""
         chart = chart or self.chart
-        has_logins = "sasl" in (chart / "values.schema.json").read_text()
+        has_logins = '"generate"' in (chart / "values.schema.json").read_text()
         return [chart, *(word for word in self.required if has_logins or "sasl." not in word)]
 
     def install(self, *values, chart=None, **options):
@@ -89,7 +89,12 @@ class Release:
             return connection.getresponse().status == 201
 
     def roll(self):
-        return self.run(ROOT / "packaging" / "helm" / "roll.sh", "kafka", timeout=600)
+        """Restarts the nodes that have old values, as the manual does without the keeper."""
+        self.wait_for(lambda: all(self.wanted().values()), "Kubernetes has seen the values")
+        for name, revision in self.wanted().items():
+            self.wait_until_ready()
+            if self.running()[name] != revision:
+                self.kubectl("delete", "pod", name)
 
     def apply(self, *values, chart=None, check=True):
         """Like Argo CD: renders without the cluster, runs the hooks of installs and upgrades, applies and prunes."""

@@ -1,13 +1,10 @@
-"""The templates and roll.sh without the keeper. No pod runs: the tests set the status of pods."""
+"""The templates without the keeper. No pod runs: the tests set the status of pods."""
 
 import json
-import re
-import shutil
-import subprocess
 
 import pytest
 import yaml
-from cluster import ROOT, wait_until
+from cluster import wait_until
 from hosts import attempt, succeed
 from pod_status import PODS, pods, set_ready
 from releases import zones
@@ -62,6 +59,7 @@ def test_clients_reach_brokers_that_are_not_ready(chart, environment):
 @pytest.mark.parametrize("values, problem", [
     (["--set", "clusterId="], "apus storage random-uuid"),
     (["--set", "image.repository="], "set image.repository"),
+    (["--set", "image.tag=0.3.0"], "needs Apus 0.4.0 or later"),
     (["--set", "broker.replicas=3"], "broker"),
     (["--set", "controllers.replicas=2"], "replicas"),
     (["--set", "controllers.replaced=3"], "not the id of a controller"),
@@ -108,30 +106,19 @@ def controllers(kubernetes):
     return json.loads(succeed("kubectl", "get", "statefulset", "kafka-controller", "--output", "json", env=kubernetes))
 
 
-@pytest.mark.parametrize("had_rolling_updates", [False, True])
-def test_an_upgrade_stops_no_controller_while_another_one_is_down(chart, kubernetes, tmp_path, had_rolling_updates):
+def test_an_upgrade_stops_no_controller_while_another_one_is_down(chart, kubernetes):
     def is_observed():
         now = controllers(kubernetes)
         return now["status"]["observedGeneration"] == now["metadata"]["generation"]
 
-    template = shutil.copytree(chart[0], tmp_path / "chart") / "templates" / "_statefulset.tpl"
-    if had_rolling_updates:
-        template.write_text(re.sub(r"  updateStrategy: .*\n", "", template.read_text()))
-    succeed("helm", "install", "kafka", tmp_path / "chart", *chart[1:], env=kubernetes)
+    succeed("helm", "install", "kafka", *chart, env=kubernetes)
     wait_until(lambda: list(pods(kubernetes)) == PODS, 30, "all pods are created", 0.5)
     for name in PODS:
         set_ready(kubernetes, name, name != "kafka-controller-0")
     before = [pod["metadata"]["uid"] for pod in pods(kubernetes).values()]
     succeed("helm", "upgrade", "kafka", *chart, "--set", "image.tag=next", env=kubernetes)
     wait_until(is_observed, 30, "Kubernetes has acted on the upgrade", 0.5)
-    with subprocess.Popen([ROOT / "packaging" / "helm" / "roll.sh", "kafka"], env=kubernetes, stdout=subprocess.PIPE) as roll:
-        try:
-            assert roll.stdout.readline().startswith(b"waiting until all nodes are ready")
-        finally:
-            roll.kill()
-    succeed("helm", "upgrade", "kafka", *chart, "--set", "image.tag=last", env=kubernetes)
     assert controllers(kubernetes)["spec"]["updateStrategy"] == {"type": "OnDelete"}
-    wait_until(is_observed, 30, "Kubernetes has acted on the upgrade", 0.5)
     assert [pod["metadata"]["uid"] for pod in pods(kubernetes).values()] == before
 
 
@@ -154,25 +141,9 @@ def test_controllers_learn_that_their_cluster_has_run(chart, kubernetes):
     assert variables("--set", "controllers.replaced=0") == {"APUS_CLUSTER_EXISTS": "true", "APUS_REPLACED_CONTROLLER": "0"}
 
 
-def test_a_roll_restarts_one_node_at_a_time(chart, kubernetes):
-    def waiting():
-        return [name for name, pod in pods(kubernetes).items() if pod["status"]["phase"] != "Running"]
-
+def test_no_pod_waits_for_another_one(chart, kubernetes):
     succeed("helm", "install", "kafka", *chart, env=kubernetes)
-    # No pod waits for another one.
-    wait_until(lambda: waiting() == PODS, 30, "all pods are created", 0.5)
+    wait_until(lambda: list(pods(kubernetes)) == PODS, 30, "all pods are created", 0.5)
     for name, pod in pods(kubernetes).items():
         assert pod["metadata"]["labels"]["apps.kubernetes.io/pod-index"] == name.rsplit("-", 1)[1]
         assert pod["spec"]["enableServiceLinks"] is False
-        set_ready(kubernetes, name)
-
-    succeed("helm", "upgrade", "kafka", *chart, "--set", "image.tag=next", env=kubernetes)
-    roll = subprocess.Popen([ROOT / "packaging" / "helm" / "roll.sh", "kafka"], env=kubernetes)
-    try:
-        for name in [*reversed(PODS[3:]), *PODS[:3]]:
-            assert wait_until(waiting, 30, f"{name} is replaced", 0.5) == [name]
-            set_ready(kubernetes, name)
-        assert roll.wait(120) == 0
-    finally:
-        roll.kill()
-    assert {pod["spec"]["containers"][0]["image"] for pod in pods(kubernetes).values()} == {"apus:next"}

@@ -116,7 +116,7 @@ def test_argo_cd_may_overwrite_the_instance_label(release):
     values = ["--set", "controllers.replicas=1,environmentSecret=variables"]
     release.apply(*values, *zones(("zone-a", 100, 2)))
     release.kubectl("label", "statefulsets", "--all", "--overwrite", "app.kubernetes.io/instance=production")
-    assert "all nodes have the current values" in release.roll()
+    release.kubectl("rollout", "status", "deployment/kafka-keeper", timeout=600)
     assert all("apus/environment" in pod["metadata"]["annotations"] for pod in release.nodes().values())
     assert "kafka-guard has failed" in release.apply(*values, *zones(("zone-a", 100, 1)), check=False).stderr
     release.kubectl("rollout", "restart", "statefulset/kafka-controller")

@@ -114,28 +114,22 @@ def test_helm_waits_for_an_install_and_a_roll_and_tests_the_cluster(release):
     assert release.helm("test", check=False).returncode == 1
 
 
-@pytest.mark.parametrize("values", [[], WITHOUT_KEEPER], ids=["keeper", "script"])
-def test_a_changed_environment_secret_rolls(release, values):
+def test_a_changed_environment_secret_rolls(release):
     def expect(hours, before):
-        if values:
-            release.roll()
-        else:
-            release.wait_for(lambda: not before.items() & release.uids().items(), "all nodes are restarted")
-            release.wait_until_current()
+        release.wait_for(lambda: not before.items() & release.uids().items(), "all nodes are restarted")
+        release.wait_until_current()
         assert not before.items() & release.uids().items()
         assert hours in release.apus("configs", "describe", "--broker", "100", "--all")
         return release.uids()
 
     release.secret("first", {"KAFKA_LOG_RETENTION_HOURS": "71717"})
     release.secret("second", {"KAFKA_LOG_RETENTION_HOURS": "73737"})
-    invariants = start(release, *SMALL, *values, "--set", "environmentSecret=first")
+    invariants = start(release, *SMALL, "--set", "environmentSecret=first")
     uids = expect("71717", {})
     release.secret("first", {"KAFKA_LOG_RETENTION_HOURS": "72727"})
     uids = expect("72727", uids)
-    release.upgrade(*SMALL, *values, "--set", "environmentSecret=second")
-    uids = expect("73737", uids)
-    release.roll()
-    assert release.uids() == uids
+    release.upgrade(*SMALL, "--set", "environmentSecret=second")
+    expect("73737", uids)
     invariants.check()
 
 
@@ -147,7 +141,7 @@ def test_a_wrong_size_is_refused_before_anything_is_created(release):
     release.upgrade("--install", *SMALL, "--set", "brokers.storage.size=100Gi", "--wait")
 
 
-@pytest.mark.parametrize("values", [[], WITHOUT_KEEPER], ids=["keeper", "script"])
+@pytest.mark.parametrize("values", [[], WITHOUT_KEEPER], ids=["keeper", "without"])
 def test_old_claims_do_not_serve_another_cluster_id(release, values):
     invariants = start(release, *SMALL, *values)
     invariants.excused = {0, 100}
@@ -172,10 +166,20 @@ def test_a_release_of_the_released_chart_upgrades_in_place(release, released_cha
     assert release.running() == release.wanted()
     assert not before.items() & release.uids().items()
     invariants.check()
-    # Its revision has no hook that could refuse a rollback.
-    done = release.upgrade(*zones(*((name, first, 2) for name, first in ZONES.items())), check=False)
-    assert done.returncode == 1
-    assert "has no guard" in done.stderr + release.runner.output("kafka-guard")
-    release.helm("rollback", "1")
-    release.roll()
+    # The guard of that revision runs this program too, so the record names a later release in its place.
+    assert release.api.call("GET", "configmaps/kafka-state")["data"]["version"]
+    release.kubectl("patch", "configmap/kafka-state", "--patch", '{"data":{"version":"99.0"}}')
+    before = release.uids()
+    assert release.rollback(1).returncode == 1
+    assert "all nodes have run Apus 99.0" in release.runner.output("kafka-guard-back")
+    assert release.uids() == before
     invariants.check()
+
+
+def test_no_earlier_image_returns_after_all_nodes_have_run_this_release(release):
+    start(release, *SMALL)
+    # The guard of 0.4.0 compares this text with its cluster id.
+    assert "cannot go back to 0.4.0" in release.api.call("GET", "configmaps/kafka-state")["data"]["clusterId"]
+    assert release.upgrade(*SMALL, "--set", "image.tag=0.4.0,keeper.image=apus:first", check=False).returncode == 1
+    assert "an earlier release cannot read their data" in release.runner.output("kafka-guard")
+    release.upgrade(*SMALL, "--wait")

@@ -111,7 +111,6 @@ def test_null_removes_any_value_that_is_not_required(template, default_chart):
     ("connect: {etl: {image: a}}", "set connect.etl.secretName"),
     ("connect: {a.b: {image: a, openPort: true}, a-b: {image: a, openPort: true}}", "which is taken"),
     (connect(name="a" * 41), "more than 54"),
-    (connect() + "image: {tag: 0.3.0}", "upgrade image.tag first"),
     (connect() + "config: {listener.security.protocol.map: 'CLIENTS:SSL'}", "workers cannot log in"),
     (connect("prometheusUrl: 'http://a'"), "must be above replicas"),
     (connect("maxReplicas: 2, resources: {requests: {memory: 1Gi}}"), "requests.cpu"),

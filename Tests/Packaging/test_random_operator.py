@@ -15,15 +15,16 @@ def test_no_step_removes_replicas_or_stops_two_nodes(release, tool, seed):
 
 
 @pytest.mark.parametrize("tool", ["helm", "render"])
-def test_it_finds_that_the_released_chart_removes_brokers(release, released_chart, tool):
-    release.chart = released_chart
+def test_it_finds_that_a_release_without_the_guard_removes_brokers(release, tool):
+    release.required = ["--set", "keeper.enabled=false", *release.required]
     with pytest.raises(AssertionError, match="brokers with replicas were removed"):
         RandomOperator(release, tool, 2).run(["grow", "go_back", "shrink"] * 3)
 
 
-def test_it_finds_that_the_released_chart_lets_a_drain_stop_two_nodes(release, released_chart):
+def test_it_finds_that_a_drain_without_the_budget_stops_two_nodes(release):
     invariants = Invariants(release)
-    release.install(*SMALL, chart=released_chart)
+    release.install(*SMALL)
+    release.kubectl("delete", "poddisruptionbudget", "kafka-nodes")
     release.wait_until_ready()
     release.runner.held = set(release.nodes())
     for name in sorted(release.runner.held):

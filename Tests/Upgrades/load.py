@@ -183,10 +183,7 @@ class Load:
             topic: Writer(settings | PRODUCER, topic, len(PARTITIONS), PAUSE, key_of) for topic in [*plain, *compacted]}
         self.plain = plain
         self.groups = []
-        # With 0.2.0, librdkafka can stop or crash if one consumer reads cloud topics and others; see CHANGELOG.md.
-        self.add_groups("app", [topic for topic in plain if "-cloud" not in topic])
-        if cloud := [topic for topic in plain if "-cloud" in topic]:
-            self.add_groups("app-cloud", cloud)
+        self.add_groups("app", plain)
         self.copier = Copier(settings, plain[0], copies)
 
     def add_groups(self, prefix, topics):

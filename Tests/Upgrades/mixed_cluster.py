@@ -8,8 +8,9 @@ from cluster import PATIENCE, PROGRAM, ROOT, free_port, log, wait_until
 from command_line import Shell
 from messages import Connection
 from secured import AUTHORIZER, SECRETS, SecuredCluster, plain
-from stores import call
 
+RELEASE = re.findall(r"^## (.*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)[1]
+PREVIOUS = str(ROOT / ".local" / "releases" / RELEASE / "apus")
 NODES = range(3)
 CONFIGS = [
     AUTHORIZER, "super.users=User:admin", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
@@ -19,14 +20,12 @@ CONFIGS = [
 
 
 class MixedCluster(SecuredCluster):
-    """All nodes begin with the program `old` of a release. `extra` maps the cluster and a node id to further configs."""
+    """All nodes begin with the program `old` of the previous release. `extra` maps the cluster and a node id to further configs."""
 
-    def __init__(self, release, folder, extra):
-        self.release = release
-        self.old = str(ROOT / ".local" / "releases" / release / "apus")
+    def __init__(self, folder, extra):
+        self.old = PREVIOUS
         self.new = str(PROGRAM)
         self.programs = dict.fromkeys(NODES, self.old)
-        self.excused = set()
         super().__init__(self.old, folder, free_port(), extra=lambda node: [*CONFIGS, *extra(self, node)],
                          scram=[f"SCRAM-SHA-512=[name=carol,password={SECRETS['carol']}]"])
 
@@ -66,11 +65,6 @@ class MixedCluster(SecuredCluster):
 
     def is_ready(self, node):
         address = f"http://127.0.0.1:{self.port + 250 + node}"
-        if (self.release, self.programs[node]) == ("0.1.0", self.old):
-            # That release has no /ready.
-            partitions = [partition for topic in self.topics(node).values() for partition in topic]
-            is_in_sync = all(len(one["IsrNodes"]) == len(one["ReplicaNodes"]) for one in partitions)
-            return is_in_sync and call(f"{address}/health")[0] == 200
         command = [self.new, "health", "--ready", address]
         return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
@@ -97,11 +91,5 @@ class MixedCluster(SecuredCluster):
             file.writelines(f"{line}\n" for line in lines)
 
     def errors(self):
-        """The lines with the level ERROR in the logs of all nodes, except for excused ones."""
-        lines = [f"{node}: {line}" for node in NODES for line in re.findall(r"^\S+ ERROR .*", log(self, node), re.MULTILINE)]
-        return [line for line in lines if line not in self.excused]
-
-    def excuse_first(self, text):
-        """Accepts the first error with this text of each node, if it is logged already."""
-        for node in NODES:
-            self.excused.update([line for line in self.errors() if line.startswith(f"{node}: ") and text in line][:1])
+        """The lines with the level ERROR in the logs of all nodes."""
+        return [f"{node}: {line}" for node in NODES for line in re.findall(r"^\S+ ERROR .*", log(self, node), re.MULTILINE)]

@@ -1,25 +1,21 @@
-"""The schemas, share groups and mirrors of an earlier release continue. The archives before 0.4.0 have none of them."""
+"""The schemas, share groups and mirrors of the previous release continue."""
 
 import json
-import re
 import signal
 
 import pytest
-from cluster import PROGRAM, ROOT, wait_until
+from cluster import PROGRAM, wait_until
 from managed import MANAGEMENT
 from mirrors import Broker, Mirror, mirroring_broker
+from mixed_cluster import PREVIOUS
 from registries import ENABLED, Registry, avro, framed, json_schema, protobuf
 from share_groups import QUICK
 
-# Without this version, and without 0.2.0 and 0.1.0, which lack these features.
-RELEASES = re.findall(r"^## (.*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)[1:-2]
-
-pytestmark = [pytest.mark.parametrize("release", RELEASES),
-              pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL], ids=["stopped", "killed"])]
+pytestmark = pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL], ids=["stopped", "killed"])
 
 
-def released_broker(release, folder):
-    return mirroring_broker(str(ROOT / ".local" / "releases" / release / "apus"), folder, lambda port: [
+def released_broker(folder):
+    return mirroring_broker(PREVIOUS, folder, lambda port: [
         *ENABLED, f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}", *QUICK,
         "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"])
 
@@ -30,14 +26,14 @@ def upgraded(broker, how):
     return Broker(str(PROGRAM), broker.port, broker.node.start())
 
 
-def test_schemas_keep_their_ids_and_no_id_is_used_again(release, how, tmp_path):
+def test_schemas_keep_their_ids_and_no_id_is_used_again(how, tmp_path):
     def shown():
         versions = [registry.get(f"/subjects/{subject}/versions/latest") for subject in registry.get("/subjects")]
         return [(version["subject"], version["version"], version["id"], version["schema"]) for version in versions]
 
     schemas = {"avro": avro("Order", id="long"), "json": json_schema({"type": "object"}),
                "protobuf": protobuf('syntax = "proto3"; message Order { int64 id = 1; }')}
-    with released_broker(release, tmp_path) as old:
+    with released_broker(tmp_path) as old:
         registry = Registry(old).await_leader()
         ids = [registry.register(subject, schema) for subject, schema in schemas.items()]
         deleted = registry.register("deleted", avro("Deleted"))
@@ -54,11 +50,11 @@ def test_schemas_keep_their_ids_and_no_id_is_used_again(release, how, tmp_path):
         assert registry.register("later", avro("Later")) > deleted
 
 
-def test_a_share_group_gets_only_its_unfinished_jobs(release, how, tmp_path):
+def test_a_share_group_gets_only_its_unfinished_jobs(how, tmp_path):
     def take(broker, count):
         return broker.shell.run(f"consume --topic jobs --share-group workers --max-messages {count}").stdout.splitlines()
 
-    with released_broker(release, tmp_path) as old:
+    with released_broker(tmp_path) as old:
         old.shell.run("topics create --topic jobs --partitions 1")
         old.shell.run("configs set --group workers share.auto.offset.reset=earliest")
         old.write("jobs", [b"first", b"second"])
@@ -71,13 +67,13 @@ def test_a_share_group_gets_only_its_unfinished_jobs(release, how, tmp_path):
         assert take(new, 2) == ["waiting", "later"]
 
 
-def test_a_mirror_goes_on_with_records_schemas_and_offsets(release, how, tmp_path):
+def test_a_mirror_goes_on_with_records_schemas_and_offsets(how, tmp_path):
     def write(field):
         schema_id = Registry(source).await_leader().register(f"{topic}-value", avro("Event", **{field: ("int", 0)}))
         source.write(topic, [framed(schema_id, b"\x02")])
         source.consume_as(group, topic, bool, reset="earliest")
 
-    with released_broker(release, tmp_path / "source") as source, released_broker(release, tmp_path / "target") as old:
+    with released_broker(tmp_path / "source") as source, released_broker(tmp_path / "target") as old:
         mirror = Mirror(source, old)
         topic, group = mirror.topic(), f"{mirror.name}-readers"
         write("before")

@@ -1,32 +1,22 @@
-"""A cluster of each earlier release becomes one of this version, node by node and under load.
+"""A cluster of the previous release becomes one of this version, node by node and under load.
 
 scripts/upgrades.sh runs these tests. The steps are those of docs/upgrading.md.
 """
 
 import contextlib
-import http.server
 import itertools
-import json
-import re
-import threading
 import uuid
 
 import pytest
-from cluster import ROOT, wait_until
+from cluster import wait_until
 from confluent_kafka import KafkaError, Producer, ShareConsumer
-from fake_connect import FakeWorker
 from load import PARTITIONS, Load
 from managed import MANAGEMENT, Client
 from mirrors import Broker, apus_node
 from mixed_cluster import NODES, MixedCluster
-from oauth import Issuer
 from records import consume, deliver, produce, read_to_end
 from registries import Registry, avro, compact
 
-RELEASES = re.findall(r"^## (.*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)[1:]
-BEFORE_ROLES_AND_SIGN_ON = pytest.mark.parametrize("cluster", ["0.3.0", "0.2.0", "0.1.0"], indirect=True)
-# Nodes log this while inspection is on for only some of them.
-EXPECTED_ERROR = "runs Apache Kafka or has inspection off"
 SMALL = ["internal.segment.bytes=2048"]
 COMPACTED = [*SMALL, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01"]
 TIERED = ["remote.storage.enable=true", "local.retention.ms=1000", "file.delete.delay.ms=1000"]
@@ -40,22 +30,17 @@ STORE_TOPICS = {
 
 
 def service_configs(cluster, node):
-    """What 0.1.0 lacks: the store, and the management listener, which turns inspection on."""
+    """The store, and the management listener, which turns inspection on."""
     return [f"apus.cloud.store={cluster.folder.parent}/store", "remote.log.manager.task.interval.ms=1000",
             f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{cluster.port + MANAGEMENT + node}",
             "apus.inspection.interval.ms=5000"]
 
 
-def has_service(cluster):
-    return cluster.release != "0.1.0"
-
-
-@pytest.fixture(params=RELEASES)
-def cluster(request, tmp_path):
+@pytest.fixture
+def cluster(tmp_path):
     (tmp_path / "store").mkdir()
     (tmp_path / "sources").mkdir()
-    cluster = MixedCluster(request.param, tmp_path / "cluster",
-                           lambda cluster, node: service_configs(cluster, node) if has_service(cluster) else [])
+    cluster = MixedCluster(tmp_path / "cluster", service_configs)
     try:
         cluster.start()
         cluster.await_ready()
@@ -63,7 +48,7 @@ def cluster(request, tmp_path):
     finally:
         codes = cluster.stop()
     assert set(codes.values()) <= {0}, f"exit codes after SIGTERM: {codes}; see {cluster.folder}"
-    assert [line for line in cluster.errors() if EXPECTED_ERROR not in line] == [], f"see {cluster.folder}"
+    assert cluster.errors() == [], f"see {cluster.folder}"
 
 
 def await_topics(cluster, condition, what):
@@ -81,7 +66,7 @@ def create_topics(cluster, program, topics):
 def start_load(cluster):
     cluster.shell(cluster.old).run("acls add --allow-principal User:carol --operation all --resource-pattern-type prefixed "
                                    "--topic app- --group app- --transactional-id app-")
-    topics = LOCAL_TOPICS | (STORE_TOPICS if has_service(cluster) else {})
+    topics = LOCAL_TOPICS | STORE_TOPICS
     # A node that knows the topics also knows the ACLs.
     create_topics(cluster, cluster.old, topics)
     compacted = [name for name in topics if name.endswith("-compacted")]
@@ -158,7 +143,7 @@ def administer(cluster, program):
 
     kept = f"kept-{uuid.uuid4().hex[:8]}"
     deleted = f"deleted-{uuid.uuid4().hex[:8]}"
-    create_topics(cluster, program, {kept: [], deleted: CLOUD if has_service(cluster) else []})
+    create_topics(cluster, program, {kept: [], deleted: CLOUD})
     for topic in kept, deleted:
         produce(cluster.settings("admin"), topic, [{"value": b"record", "partition": index} for index in PARTITIONS])
     cluster.shell(program).run(f"topics delete --topic {deleted}")
@@ -176,12 +161,7 @@ def administer_under(cluster, load, program):
             restart(cluster, load, node, cluster.leave)
             return None
         topic = administer(cluster, program)
-        trial = cluster.shell(cluster.new).run(f"{SWITCH_OFF} --validate-only", code=None)
-        if cluster.controller() != (node, epoch):
-            return None
-        if (cluster.release, program) == ("0.2.0", cluster.new):
-            assert "runs Apus 0.2" in trial.stderr
-        return topic
+        return topic if cluster.controller() == (node, epoch) else None
 
     return wait_until(attempt, 60, f"a node with {program} stays the active controller")
 
@@ -204,8 +184,7 @@ def upgrade_all(cluster, load):
 def switch_on(cluster, load):
     """The steps of docs/upgrading.md for a cluster whose nodes are all upgraded."""
     for node in NODES:
-        cluster.configure(node, ["apus.schema.registry.enable=true", f"apus.mirror.credentials.dir={cluster.folder.parent}/sources",
-                                 *([] if has_service(cluster) else service_configs(cluster, node))])
+        cluster.configure(node, ["apus.schema.registry.enable=true", f"apus.mirror.credentials.dir={cluster.folder.parent}/sources"])
         upgrade(cluster, load, node)
     shell = cluster.shell(cluster.new)
     shell.run("features upgrade --release-version 4.3")
@@ -267,17 +246,6 @@ def use_mirror(cluster):
         shell.run("mirror promote source")
 
 
-def use_store(cluster):
-    topics = {name: STORE_TOPICS[name] for name in ("app-tiered", "app-cloud")}
-    create_topics(cluster, cluster.new, topics)
-    records = [b"%d " % number * 200 for number in range(20)]
-    for topic in topics:
-        produce(cluster.application, topic, records, batched=False)
-    await_uploads(cluster)
-    for topic in topics:
-        assert consume(cluster.application, topic, len(records)) == records
-
-
 def use_table(cluster):
     create_topics(cluster, cluster.new, {"app-table": ["apus.table=append", "apus.table.lag.ms=500"]})
     produce(cluster.application, "app-table", [b"first", b"second"])
@@ -289,25 +257,6 @@ def await_uploads(cluster):
                "the first records of the tiered topic are only in the store", 0.5)
 
 
-@BEFORE_ROLES_AND_SIGN_ON
-def test_a_role_gets_members_only_after_the_last_node_is_upgraded(cluster):
-    shell = cluster.shell(cluster.new)
-    cluster.shell(cluster.old).run("acls add --allow-principal Role:readers --operation read --topic guarded")
-    create_topics(cluster, cluster.old, {"guarded": []})
-    assert "upgrade all nodes" in shell.error("roles add viewers --preset viewer")
-    for node in NODES:
-        assert "changing role 'readers'" in shell.error("roles add readers User:alice")
-        assert [(role["name"], role["members"]) for role in shell.json("roles list")] == [("readers", [])]
-        assert "guarded" not in cluster.topics(node, "alice")
-        cluster.leave(node)
-        cluster.programs[node] = cluster.new
-        cluster.resume(node)
-
-    wait_until(lambda: shell.run("roles add readers User:alice", code=None).returncode == 0, 20, "alice is added", 0.5)
-    wait_until(lambda: all("guarded" in cluster.topics(node, "alice") for node in NODES), 20, "alice sees the topic", 0.2)
-
-
-@pytest.mark.parametrize("cluster", ["0.4.0"], indirect=True)
 def test_schemas_are_imported_throughout_and_reused_ids_need_consent_after_the_last_node(cluster):
     def run(node, program):
         cluster.leave(node)
@@ -363,86 +312,19 @@ def test_schemas_are_imported_throughout_and_reused_ids_need_consent_after_the_l
     import_with(cluster.new)
 
 
-@pytest.fixture
-def provider(tmp_path):
-    """The URL of an identity provider that takes every code for a login of ann."""
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            content = json.dumps(responses[self.path]).encode()
-            self.send_response(200)
-            self.send_header("Content-Length", str(len(content)))
-            self.end_headers()
-            self.wfile.write(content)
-
-        do_POST = do_GET
-
-    issuer = Issuer(tmp_path)
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        url = f"http://127.0.0.1:{server.server_port}"
-        responses = {
-            "/.well-known/openid-configuration": {"issuer": url, "jwks_uri": f"{url}/keys", "token_endpoint": f"{url}/token",
-                                                  "authorization_endpoint": f"{url}/authorization"},
-            "/keys": json.loads(issuer.keys.read_text()),
-            "/token": {"access_token": "a", "id_token": issuer.token("ann", 3600, iss=url, aud="apus", nonce="n", groups=[])[0]}}
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        yield url
-        server.shutdown()
-
-
-@BEFORE_ROLES_AND_SIGN_ON
-def test_sign_on_and_connectors_work_only_after_the_last_node_is_upgraded(provider, cluster):
-    def upgrade_with_both(node):
-        cluster.leave(node)
-        cluster.configure(node, [
-            f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{cluster.port + MANAGEMENT + node}",
-            "apus.inspection.enable=false", f"apus.connect.allowed.urls={worker.url}",
-            f"apus.oidc.issuer={provider}", "apus.oidc.client.id=apus", f"apus.oidc.redirect.urls={login['redirect_url']}",
-            f"apus.oidc.signing.key={'k' * 32}"])
-        cluster.programs[node] = cluster.new
-        cluster.resume(node)
-
-    api = Client(cluster)
-    login = {"code": "c", "verifier": "v", "nonce": "n", "redirect_url": f"http://127.0.0.1:{api.port}/"}
-    with FakeWorker() as worker:
-        for node in NODES[:-1]:
-            upgrade_with_both(node)
-            for request in ("POST", "login/oidc", login), ("POST", "login/device", {}), ("PUT", "connect/etl", {"urls": [worker.url]}):
-                status, error = api.request(*request)
-                assert status == 409 and "needs a later release" in error["message"], (request, error)
-        # The last node can still restart with its old program.
-        cluster.leave(NODES[-1])
-        cluster.resume(NODES[-1])
-        assert api.list("connect") == []
-
-        upgrade_with_both(NODES[-1])
-        wait_until(lambda: api.request("GET", "login/oidc")[0] == 200, 20, "sign-on is offered", 0.5)
-        assert api("POST", "login/oidc", login)["principal"] == "User:sso:ann"
-        api("PUT", "connect/etl", {"urls": [worker.url]})
-        wait_until(lambda: api.request("GET", "/connect/etl/connectors") == (200, []), 20, "the worker answers", 0.2)
-
-
 def test_clients_lose_nothing_and_the_new_features_work_afterwards(cluster):
     with contextlib.ExitStack() as stack:
         load = start_load(cluster)
         stack.callback(load.abandon)
         load.await_progress()
-        if has_service(cluster):
-            shown = use_service(cluster, cluster.old)
-            await_uploads(cluster)
+        shown = use_service(cluster, cluster.old)
+        await_uploads(cluster)
 
         created = upgrade_all(cluster, load)
         load.add_groups("app-all", load.plain)
         switch_on(cluster, load)
 
-        if has_service(cluster):
-            cluster.shell(cluster.new).run(SWITCH_OFF)
-        else:
-            shown = use_service(cluster, cluster.new)
-            # Nothing is inspected until a node with inspection leads __apus_management. The logged cause varies.
-            wait_until(lambda: Client(cluster).request("GET", "findings")[1].get("inspected_at"), 30, "an inspection is stored", 1)
-            cluster.excuse_first("the cluster cannot inspect itself")
-            use_store(cluster)
+        cluster.shell(cluster.new).run(SWITCH_OFF)
         for use in use_share_group, use_streams_group, use_registry, use_mirror, use_table:
             use(cluster)
         restart(cluster, load, cluster.controller()[0], cluster.kill)

@@ -1,4 +1,4 @@
-/// The version of this program. It only appears in output and warnings: no feature or stored data depends on it.
+/// The version of this program. No feature of a node depends on it; `ReleaseFeature` decides those.
 ///
 /// The package and the image take it from `apus --version`. A test compares the chart and the changelog with it.
 package enum ApusVersion {

@@ -68,7 +68,7 @@ package enum BrokerAPIs {
         loggers: NodeLoggers, configs: ConfigChangeCheck, threads: RequestThreads
     ) -> ServedAPIs {
         let describe = DescribeConfigsHandler(configuration: configuration, metadata: metadata, loggers: loggers)
-        let acls = DescribeAclsHandler(metadata: metadata, log: loggers.authorizer)
+        let acls = DescribeAclsHandler(metadata: metadata)
         let whole = threads.always
         let rows: [ServedAPI] = [
             ServedAPI(.describeConfigs, DescribeConfigsRequest.validVersions, largeRequests: threads.demanding) {
@@ -96,7 +96,7 @@ package enum BrokerAPIs {
         ServedAPIs { place in
             guard place == .controller else { return [] }
             let controllers = DescribeControllersHandler(metadata: metadata, clusterID: clusterID)
-            let acls = DescribeAclsHandler(metadata: metadata, log: loggers.authorizer)
+            let acls = DescribeAclsHandler(metadata: metadata)
             let configs = DescribeConfigsHandler(configuration: configuration, metadata: metadata, loggers: loggers)
             return [
                 ServedAPI(.describeConfigs, DescribeConfigsRequest.validVersions) { try configs.handle($0) },

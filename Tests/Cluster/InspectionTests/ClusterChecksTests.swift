@@ -66,7 +66,7 @@ struct ClusterChecksTests {
             let cluster = ClusterView(image: image, events: MetadataEvents(pace: pace), time: 0, minInsyncReplicas: 2)
             return check(cluster).filter { $0.hasPrefix("release") }
         }
-        let features: [String: FeatureRange] = [RoleFeature.name: RoleFeature.range]
+        let features: [String: FeatureRange] = [ReleaseFeature.previousName: RoleFeature.range]
         let earlier = MetadataRecord.registerController(ControllerRegistration(id: 7, incarnationID: .zero).record)
         let upgraded = ControllerRegistration(id: 7, incarnationID: .zero, features: features)
         var broker = BrokerRegistration(id: 1, epoch: 1, incarnationID: .zero, features: features)

@@ -96,7 +96,7 @@ def test_connectors_are_left_alone_while_a_broker_of_an_earlier_release_is_regis
         assert response["ErrorCode"] == 0
         wait_until(lambda: "up shop" not in node.metrics(), 20, "the polls end")
         worker.traces["db"] = TRACE
-        node.finds("Connect cluster shop", "broker 7 needs a later release")
+        node.finds("Connect cluster shop", "broker 7 needs this release of Apus")
         assert worker.changes == []
         assert controller.ask("UnregisterBroker", 0, BrokerId=7)["ErrorCode"] == 0
     wait_until(lambda: RESTART in worker.changes, 20, "the connector is restarted")

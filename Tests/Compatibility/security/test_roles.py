@@ -86,26 +86,16 @@ def logged_in(cluster, node, groups):
         yield connection
 
 
-def test_a_source_warns_if_a_standby_ignores_its_denials(cluster):
-    def describe(version, principal):
-        with logged_in_as_apus(version) as connection:
-            found = connection.ask("DescribeAcls", 3, ResourceTypeFilter=1, ResourceNameFilter=None, PatternTypeFilter=1,
-                                   PrincipalFilter=principal, HostFilter=None, Operation=1, PermissionType=1)
-        assert len(found["Resources"]) == 1
-
-    @contextlib.contextmanager
-    def logged_in_as_apus(version):
+def test_a_standby_that_would_ignore_denials_cannot_connect(cluster):
+    def greet(version):
         with Connection(cluster.port) as connection:
-            connection.ask("ApiVersions", 3, ClientSoftwareName="apus", ClientSoftwareVersion=version)
-            log_in(connection, ["auditors"])
-            yield connection
+            return connection.ask("ApiVersions", 3, ClientSoftwareName="apus", ClientSoftwareVersion=version)["ErrorCode"]
 
-    change(cluster, "acls add --allow-principal Group:auditors --operation Describe --cluster",
-           "acls add --deny-principal Role:standby --operation Read --topic hidden")
-    describe("0.4.0", "Role:standby")
-    describe("0.3.0", "Group:auditors")
-    describe("0.3.0", "Role:standby")
-    assert wait_until(lambda: log(cluster).count("has read denials for roles or groups"), 10, "the warning") == 1
+    assert greet("0.4.0") == 0
+    for version in "0.3.0", "0.1.0":
+        with pytest.raises(ConnectionError):
+            greet(version)
+    wait_until(lambda: "the peer runs Apus 0.3.0 or older; stop all nodes" in log(cluster), 10, "the node says why")
 
 
 def test_a_role_gives_its_acls_to_its_members(cluster):

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-from cluster import PATIENCE, Cluster, create_topic, free_port, wait_until
+from cluster import PATIENCE, ROOT, Cluster, create_topic, free_port, wait_until
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from fake_connect import FakeWorker
@@ -31,8 +31,38 @@ CONFIG = re.compile(r"^\| `([^`]+)` \|.*\| (\w+)[^|]*\|$", re.MULTILINE)
 SAMPLE = re.compile(r"^(\w+)\{(.*)\} ", re.MULTILINE)
 
 
+def entries(text):
+    return {line for line in text.splitlines() if line and not line.startswith("#")}
+
+
 def listed():
-    return {line for line in LIST.read_text().splitlines() if line and not line.startswith("#")}
+    return entries(LIST.read_text())
+
+
+def released():
+    """The list of the previous release; None without its commit."""
+    def git(*words):
+        return subprocess.run(["git", "-C", ROOT, *words], capture_output=True, text=True, check=False).stdout
+
+    commit = re.search(r"commit=(\w+)", (ROOT / "scripts" / "previous_release.sh").read_text())[1]
+    paths = [path for path in git("ls-tree", "-r", "--name-only", commit, "Tests").split() if path.endswith(f"/{LIST.name}")]
+    return entries(git("show", f"{commit}:{paths[0]}")) if paths else None
+
+
+def upgrade_steps():
+    """Those of this release in the changelog."""
+    section = (ROOT / "CHANGELOG.md").read_text().split("\n## ")[1]
+    return "".join(re.findall(r"^Upgrade steps:\n\n(.*?)(?:\n\n|\Z)", section, re.MULTILINE | re.DOTALL))
+
+
+def is_retired(line, steps):
+    """Whether the steps name the line, its config or metric, or its command or one above it."""
+    kind, *words = line.split()
+    if kind in ("command", "option"):
+        names = [" ".join(words[:count]) for count in range(2, len(words) + 1)]
+    else:
+        names = {"config": words[1:], "metric": words[:1]}.get(kind, [])
+    return any(f"`{name}`" in steps for name in [line, *names])
 
 
 def printed(program, *arguments):

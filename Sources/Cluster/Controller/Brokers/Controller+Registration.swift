@@ -139,18 +139,13 @@ extension Controller {
                 "Unable to register because the broker does not support finalized version \(level) of \(name). "
                     + "The broker wants a version between \(range.min) and \(range.max), inclusive.")
         }
-        if features[MirrorFeature.name]?.contains(MirrorFeature.turnLevel) == false,
-            let link = self.image.mirrorLinks.first(where: { $0.isExtended })
-        {
-            throw ControllerError(.unsupportedVersion, "Mirror '\(link.name)' needs a later release than Apus 0.3.0.")
-        }
-        if features[RoleFeature.name] == nil, RoleFeature.isRequired(of: request.brokerId, in: self.image) {
-            throw ControllerError(.unsupportedVersion, "Roles and sign-on need a later release than Apus 0.3.0.")
+        guard !ReleaseFeature.isApus(features) else { return features }
+        if RoleFeature.isRequired(of: request.brokerId, in: self.image) {
+            throw ControllerError(.unsupportedVersion, "Roles and sign-on need Apus on all brokers.")
         }
         // Its retention would not wait for the tables.
-        if features[TableFeature.name] == nil, let topic = self.image.tableTopics.first {
-            throw ControllerError(
-                .unsupportedVersion, "The table of '\(topic.name)' needs a later release than Apus 0.3.0.")
+        if let topic = self.image.tableTopics.first {
+            throw ControllerError(.unsupportedVersion, "The table of '\(topic.name)' needs Apus on all brokers.")
         }
         return features
     }

@@ -58,8 +58,7 @@ extension Controller {
         configs[CloudConfigKey.storage] = CloudConfigKey.cloud
     }
 
-    /// Checks new configs of a topic: its kind stays, all of its replicas can be tiered if it becomes tiered, and no
-    /// broker loses its records if it becomes local.
+    /// Checks new configs of a topic: its kind stays, and all of its replicas can be tiered if it becomes tiered.
     static func checkStorage(
         of topic: TopicImage, changingFrom old: [String: String], to new: [String: String], in image: MetadataImage
     ) throws(ControllerError) {
@@ -68,14 +67,6 @@ extension Controller {
             throw ControllerError(
                 .invalidConfig,
                 "apus.storage is fixed when a topic is created. Create another topic and copy the records.")
-        }
-        if before == .tiered, after == .local,
-            let broker = image.brokerIDs.first(where: { image.brokers[$0]?.dropsRemoteRecords == true })
-        {
-            throw ControllerError(
-                .invalidConfig,
-                "Broker \(broker) runs Apus 0.2, which can lose records when tiering is switched off. Upgrade it first, "
-                    + "or unregister it if it will not return.")
         }
         guard before == .local, after == .tiered else { return }
         do {

@@ -97,12 +97,12 @@ extension Controller {
         for record in records { draft.append(.config(record)) }
     }
 
-    /// With a node of an earlier release, the configs of Connect clusters can only be kept or deleted.
+    /// With a node of Kafka, the configs of Connect clusters can only be kept or deleted.
     private static func checkConnectClusters(_ change: ConfigurationChange, in image: MetadataImage)
         throws(ControllerError)
     {
         for (key, value) in change.assigned where key.hasPrefix("apus.connect.cluster.") {
-            guard value != change.previous[key], let refusal = RoleFeature.refusal(in: image) else { continue }
+            guard value != change.previous[key], let refusal = image.kafkaRefusal else { continue }
             throw ControllerError(.policyViolation, refusal)
         }
     }

@@ -37,7 +37,7 @@ extension RecordDraft {
                 isAdding = true
             }
         }
-        if isAdding, let refusal = RoleFeature.refusal(in: self.image) {
+        if isAdding, let refusal = self.image.kafkaRefusal {
             throw ControllerError(.policyViolation, refusal)
         }
         if isAdding, count > RoleMember.countMax {

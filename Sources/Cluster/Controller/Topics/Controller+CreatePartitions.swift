@@ -50,7 +50,7 @@ extension Controller {
     /// Each new one removes up to two outdated ones, so they cannot pile up.
     private static func store(_ growths: [PartitionGrowth], in draft: inout RecordDraft, time: Timestamp) {
         let (image, resource) = (draft.image, PartitionGrowth.resource)
-        guard !growths.isEmpty, image.hasRelease(ReleaseFeature.unfinishedRecordsLevel) else { return }
+        guard !growths.isEmpty, image.isUpgraded else { return }
         let outdated = PartitionGrowth.all(in: image.configuration(of: resource)).filter {
             $0.isOutdated(in: image, at: time)
         }

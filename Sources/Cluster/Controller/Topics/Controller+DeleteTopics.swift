@@ -82,7 +82,7 @@ extension Controller {
 
     /// Refuses new configs of a topic that promise a protection which another controller would not keep.
     static func checkProtection(among configs: [String: String], in image: MetadataImage) throws(ControllerError) {
-        guard DeletionProtection.isOn(in: configs), let refusal = DeletionProtection.refusal(in: image) else { return }
+        guard DeletionProtection.isOn(in: configs), let refusal = image.kafkaControllerRefusal else { return }
         throw ControllerError(.invalidConfig, refusal)
     }
 

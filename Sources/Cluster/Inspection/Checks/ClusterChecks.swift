@@ -63,7 +63,7 @@ package struct ClusterChecks {
             ].compactMap(\.self)
         }
         results.observations += self.clocks + FailoverCheck.observations(in: image)
-        results.observations += [self.zoneRisk, self.missingSpare, self.earlierRelease].compactMap(\.self)
+        results.observations += [self.zoneRisk, self.missingSpare, self.kafkaBesideRoles].compactMap(\.self)
         results.observations += self.formerControllers
         if let names = PrincipalCheck.observation(in: image) { results.observations.append(names) }
         results.add(self.controllers)
@@ -254,10 +254,10 @@ package struct ClusterChecks {
         }
     }
 
-    /// A controller of an earlier release can join the quorum. While it is active, it also admits earlier brokers.
-    private var earlierRelease: Observation? {
+    /// A controller of Kafka can join the quorum. While it is active, it also admits Kafka's brokers.
+    private var kafkaBesideRoles: Observation? {
         let image = self.view.image
-        guard RoleFeature.isUsed(in: image), let refusal = RoleFeature.refusal(in: image) else { return nil }
+        guard RoleFeature.isUsed(in: image), let refusal = image.kafkaRefusal else { return nil }
         return Observation(
             check: "release", subject: "cluster", severity: .critical,
             value: "not all nodes support the roles, groups or sign-on in use",

@@ -21,7 +21,6 @@ package struct Release: Equatable, Sendable {
         package var values = ""
         /// The revision of new pods; nil until Kubernetes has seen the latest change.
         package var revision: String?
-        package var hasRollingUpdates = false
         /// The name of the Secret with variables.
         package var secret: String?
         package var stamp: String?
@@ -104,7 +103,6 @@ extension Release.StatefulSet {
         if item["status"]?["observedGeneration"]?.integer == metadata["generation"]?.integer {
             self.revision = item["status"]?["updateRevision"]?.string
         }
-        self.hasRollingUpdates = spec["updateStrategy"]?["type"]?.string == "RollingUpdate"
         self.stamp = spec["template"]?["metadata"]?["annotations"]?[Self.stampAnnotation]?.string
         let container = spec["template"]?["spec"]?["containers"]?.element(named: "apus")
         self.secret = container?["envFrom"]?.array?.first?["secretRef"]?["name"]?.string

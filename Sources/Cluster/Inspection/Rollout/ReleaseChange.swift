@@ -6,11 +6,14 @@ package struct ReleaseChange: Sendable {
     private let decommissioned: Set<Int>
     /// That of the listener CONTROLLER; nil if the operator accepts the downtime of a switch.
     package var securityProtocol: String?
+    /// That of the nodes' image; nil if it is unknown.
+    package var version: ReleaseVersion?
 
     /// Why a change must not begin.
     package enum Refusal: Equatable, Sendable {
         case otherCluster(existing: String)
         case otherControllerCount(existing: Int)
+        case earlierVersion(existing: ReleaseVersion)
         case otherProtocol(existing: String)
         case notDecommissioned(broker: Int)
         case abandonedClaim(broker: Int, pod: String)
@@ -75,6 +78,9 @@ package struct ReleaseChange: Sendable {
         if let existing = record?.controllerCount ?? release.controllers?.ids.count, existing != self.controllerCount {
             refusals.append(.otherControllerCount(existing: existing))
         }
+        if let existing = record?.version, let wanted = self.version, wanted < existing {
+            refusals.append(.earlierVersion(existing: existing))
+        }
         let staying: [Release.Pod] = release.pods.values.filter { $0.state != .terminating }
         let witnesses: [Release.Pod] = record == nil ? release.readyControllers : staying
         if let wanted = self.securityProtocol, let existing = witnesses.compactMap({ $0.securityProtocol }).min() {
@@ -114,10 +120,20 @@ package struct ClusterRecord: Equatable, Sendable {
     /// Both are nil until a ready controller has proved that they match the volumes.
     package var clusterID: String?
     package var controllerCount: Int?
+    /// The latest that all nodes have run. They may have stored what an earlier one cannot read.
+    package var version: ReleaseVersion?
 
     package init(clusterID: String?, controllerCount: Int?) {
         self.clusterID = clusterID
         self.controllerCount = controllerCount
+    }
+
+    /// All nodes are ready with an image of this version. Returns whether the record has changed.
+    package mutating func noteRoll(to version: ReleaseVersion?) -> Bool {
+        guard let version, self.clusterID != nil else { return false }
+        if let known = self.version, known >= version { return false }
+        self.version = version
+        return true
     }
 
     /// The record that the keeper stores. It waits for all controllers, because a late one may otherwise be unable to tell
@@ -139,4 +155,22 @@ package struct ClusterRecord: Equatable, Sendable {
         }
         return controllers.saysClusterExists ? ClusterRecord(clusterID: nil, controllerCount: nil) : stored
     }
+}
+
+/// A version of Apus without its patch number, because a patch changes no stored format.
+package struct ReleaseVersion: Comparable, Sendable, CustomStringConvertible {
+    private let major: Int
+    private let minor: Int
+
+    /// Reads the start of an image's tag, such as `0.5.0` or `v0.5-arm64`.
+    package init?(_ tag: String) {
+        let numbers = tag.drop { $0 == "v" }.prefix { $0.isNumber || $0 == "." }.split(separator: ".")
+        guard numbers.count >= 2, let major = Int(numbers[0]), let minor = Int(numbers[1]) else { return nil }
+        self.major = major
+        self.minor = minor
+    }
+
+    package var description: String { "\(self.major).\(self.minor)" }
+
+    package static func < (lhs: Self, rhs: Self) -> Bool { (lhs.major, lhs.minor) < (rhs.major, rhs.minor) }
 }

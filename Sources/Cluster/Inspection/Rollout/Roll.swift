@@ -1,14 +1,12 @@
 /// Brings the nodes of a release to the current values, one at a time. It keeps no state between steps.
-///
-/// `packaging/helm/roll.sh` restarts nodes in the same order.
 package struct Roll: Sendable {
     private let values: String
     private let setCount: Int
 
     /// What to do before the release is read again.
     package enum Step: Equatable, Sendable {
-        /// Put the stamp into the pod template and turn rolling updates off, unless the StatefulSet has changed.
-        case prepare(Release.StatefulSet, stamp: String?)
+        /// Put the stamp into the pod template, unless the StatefulSet has changed.
+        case prepare(Release.StatefulSet, stamp: String)
         /// Delete a pod that has no process, unless it has changed.
         case delete(Release.Pod)
         /// Evict the pod with this uid. The disruption budget refuses if another node has stopped in the meantime.
@@ -36,13 +34,10 @@ package struct Roll: Sendable {
         let isApplied = sets.allSatisfy { $0.values == self.values && $0.revision != nil }
         guard isApplied, sets.count == self.setCount else { return .waitForUpgrade }
         for group in sets {
-            var stamp = group.stamp
-            if let secret = group.secret {
-                // A node that stops now could not start again.
-                guard let current = stamps[secret] else { return .waitForSecret(secret) }
-                stamp = current
-            }
-            if stamp != group.stamp || group.hasRollingUpdates { return .prepare(group, stamp: stamp) }
+            guard let secret = group.secret else { continue }
+            // A node that stops now could not start again.
+            guard let stamp = stamps[secret] else { return .waitForSecret(secret) }
+            if stamp != group.stamp { return .prepare(group, stamp: stamp) }
         }
         return Self.restart(among: release.pods, of: sets)
     }
@@ -52,7 +47,7 @@ package struct Roll: Sendable {
         var awaited: [String] = []
         var outdated: [Release.Pod] = []
         for group in sets {
-            precondition(group.revision != nil && !group.hasRollingUpdates, "a pod would return with its old values")
+            precondition(group.revision != nil, "a pod would return with its old values")
             for id in group.ids.reversed() {
                 let pod = leaving.removeValue(forKey: group.pod(id))
                 if pod?.state != .ready { awaited.append(group.pod(id)) }

@@ -31,7 +31,7 @@ package struct CoordinatedGroup: Hashable, Sendable {
     }
 }
 
-/// A coordinator's answer. The left topics follow all groups, because 0.3.0 neither sends nor reads them.
+/// A coordinator's answer. The left topics follow all groups in the payload.
 package struct CoordinatedGroups: Equatable, Sendable {
     package var groups: [CoordinatedGroup]
 

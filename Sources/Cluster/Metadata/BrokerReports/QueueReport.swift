@@ -7,7 +7,6 @@ package struct QueueReport: Hashable, Sendable {
     package var coordinated: [PartitionIndex]
     package var positions: [ReportedQueue<QueuePosition>]
     package var deliveries: [ReportedQueue<QueueDelivery>]
-    /// 0.3.0 neither sends nor reads it.
     package var givenUp: [ReportedQueue<GivenUp>] = []
     package var jobs: [ReportedQueue<QueueJobs>] = []
 

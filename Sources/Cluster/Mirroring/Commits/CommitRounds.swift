@@ -81,8 +81,8 @@ package struct CommitRounds: Sendable {
 }
 
 extension MetadataImage {
-    /// Whether mirrors stage their commits. Earlier releases take no part in the rounds.
-    package var stagesCommits: Bool { self.hasRelease(ReleaseFeature.stagedCommitsLevel) }
+    /// Whether mirrors stage their commits. Release 0.4.0 takes no part in the rounds.
+    package var stagesCommits: Bool { self.isUpgraded }
 
     /// The partitions that hold up the commits of a link. Those of failed and promoted topics do not.
     package func followingPartitions(of link: MirrorLink) -> [(id: TopicIDPartition, leaderEpoch: LeaderEpoch)] {

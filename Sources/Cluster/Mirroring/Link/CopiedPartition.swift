@@ -392,8 +392,7 @@ struct CopiedPartition {
         progress.problem = self.isWanted ? self.problem : self.failure.map { MirrorProblem($0) }
         if self.isWanted, progress.problem == nil, self.awaitedGaps != nil {
             progress.problem = MirrorProblem(
-                "it waits until the controller has stored the report of a gap; if that lasts, check the quorum, and "
-                    + "upgrade controllers that run Apus 0.3.0")
+                "it waits until the controller has stored the report of a gap; if that lasts, check the quorum")
         }
         return progress
     }

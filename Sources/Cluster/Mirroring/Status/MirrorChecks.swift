@@ -89,8 +89,8 @@ package struct MirrorChecks {
         return self.observation(
             "brokers", .critical, value: "broker \(broker) cannot mirror",
             cause:
-                "It copies none of the partitions that it leads. With Kafka or Apus 0.2 it also accepts writes to them.",
-            remedy: "Run it with Apus 0.3 or later and apus.mirror.credentials.dir.")
+                "It copies none of the partitions that it leads. With Kafka it also accepts writes to them.",
+            remedy: "Run it with Apus and apus.mirror.credentials.dir.")
     }
 
     private func turn(_ image: MetadataImage) -> Observation? {

@@ -27,7 +27,7 @@ package struct LeaseFigures: Equatable, Sendable {
 /// The request for leases, and also its answer.
 ///
 /// Bytes: version 0, the broker that holds the leases, and for produce and then fetch a share in millionths and a rate.
-/// Then `wasThrottled` of both; 0.2.0 leaves them out, and they count as true. Later versions may append fields.
+/// Then `wasThrottled` of both. Later versions may append fields.
 package struct LeaseMessage: Equatable, Sendable {
     package var broker: NodeID
     package var figures: ByDirection<LeaseFigures>
@@ -48,10 +48,9 @@ package struct LeaseMessage: Equatable, Sendable {
                 share: min(max(Double(try reader.readInt32()) / Self.parts, 0), 1),
                 rate: min(max(try reader.readInt64(), 0), LeaseFigures.rateMax))
         }
-        let isOld = reader.remaining == 0
         self.figures = try ByDirection { [figures = self.figures] direction throws(DecodeError) in
             var extended = figures[direction]
-            extended.wasThrottled = isOld ? true : try reader.readInt8() != 0
+            extended.wasThrottled = try reader.readInt8() != 0
             return extended
         }
     }

@@ -11,16 +11,8 @@ import System
 /// Version 0: literal patterns only. 2: flexible. 3: resource type user.
 struct DescribeAclsHandler: Sendable {
     private let metadata: PublishedMetadata
-    private let log: Logger
-    private let lines = LineLimit()
 
-    /// Its mirrors copy the ACLs of roles and groups, which its brokers ignore.
-    private static let releaseWithoutRoles = ClientSoftware(name: "apus", version: "0.3.0")
-
-    init(metadata: PublishedMetadata, log: Logger) {
-        self.metadata = metadata
-        self.log = log
-    }
+    init(metadata: PublishedMetadata) { self.metadata = metadata }
 
     func handle(_ request: Request) throws {
         let message = try request.decode(DescribeAclsRequest.self)
@@ -41,7 +33,6 @@ struct DescribeAclsHandler: Sendable {
         }
         response.errorMessage = nil
         let entries = self.metadata.current.image.accessControl.search(filter).matches.map(\.value).sorted()
-        if request.connection.software == Self.releaseWithoutRoles { self.warnOfDenials(in: entries, request) }
         for entry in entries {
             if let last = response.resources.last, last.resourceType == entry.resourceType.rawValue,
                 last.patternType == entry.patternType.rawValue,
@@ -58,17 +49,6 @@ struct DescribeAclsHandler: Sendable {
             response.resources.append(resource)
         }
         request.respond(response)
-    }
-
-    private func warnOfDenials(in entries: [AccessControlEntry], _ request: Request) {
-        let hasDenial = entries.contains { entry in
-            let type: String? = Principal(entry.principal)?.type
-            return entry.permission == .deny && (type == Principal.roleType || type == Principal.groupType)
-        }
-        guard hasDenial, self.lines.admit(now: request.receivedAt) != nil else { return }
-        self.log.warn(
-            "Apus 0.3.0 has read denials for roles or groups; if it is a standby, it ignores them until you upgrade it",
-            ["peer": LogValue("\(request.connection.peer)")])
     }
 }
 

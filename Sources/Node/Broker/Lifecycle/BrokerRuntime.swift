@@ -312,11 +312,8 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             answer.securityProtocol = listener.securityProtocol.rawValue
             return answer
         }
-        var features = SupportedFeatures.ranges
-        features[ReleaseFeature.name] = ReleaseFeature.range
+        var features = SupportedFeatures.ranges.merging(ReleaseFeature.registered) { own, _ in own }
         features[TopicRetention(self.configuration.topicDefaults).featureName] = FeatureRange(min: 0, max: 1)
-        features[RoleFeature.name] = RoleFeature.range
-        features[TableFeature.name] = TableFeature.range
         if self.configuration.authorizer?.usesSignOn == true { features[RoleFeature.signOnName] = RoleFeature.range }
         if self.configuration.cloud != nil { features[CloudFeature.name] = CloudFeature.range }
         if self.configuration.mirrorDirectory != nil { features[MirrorFeature.name] = MirrorFeature.range }

@@ -57,7 +57,7 @@ struct ShareDefaults: Sendable {
         settings.policy.allowsRenewal = configs["share.renew.acknowledge.enable"]?.trimmed.lowercased() != "false"
         settings.letterTopic = DeadLetterConfigKey.topicName(in: configs)
         settings.policy.hasDeadLetters = settings.letterTopic != nil
-        settings.policy.keepsJobs = image.hasRelease(ReleaseFeature.unfinishedRecordsLevel)
+        settings.policy.keepsJobs = image.isUpgraded
         if let backoff = Self.interval(configs["apus.share.retry.backoff.ms"]) { settings.policy.backoff = backoff }
         if let most = Self.interval(configs["apus.share.retry.backoff.max.ms"]) { settings.policy.backoffMax = most }
         if configs["share.isolation.level"]?.trimmed == "read_uncommitted" { settings.isolation = .highWatermark }

@@ -122,14 +122,8 @@ package final class ContractTrials: @unchecked Sendable {
         for trial in trials { self.run(trial) }
         guard self.saved != nil else { return }
         self.save()
-        if let tier = self.tier {
-            // Trials came with the same release as roles. An earlier broker cannot answer.
-            let brokers = tier.image.brokers
-            let untested: [NodeID] = self.contract.untestedPeers.filter {
-                brokers[$0]?.features[RoleFeature.name] != nil
-            }
-            tier.services.untestedPeers.withLock { $0 = untested }
-        }
+        let untested = self.contract.untestedPeers
+        self.tier?.services.untestedPeers.withLock { $0 = untested }
         self.state = self.contract.state
         if case .broken(let breach) = self.state {
             return self.problems.report(

@@ -83,7 +83,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
     private func follow(_ names: [String], in image: MetadataImage) {
         let localID = self.services.tier.services.configuration.nodeID
         let hasRegistry = self.services.registry.isEnabled || image.topic(named: InternalTopic.schemas) != nil
-        let allowsCuts = image.hasRelease(ReleaseFeature.tableCutsLevel)
+        let allowsCuts = image.isUpgraded
         var led: [TopicID: TableJob.Table] = [:]
         for name in names {
             guard let topic = image.topic(named: name) else { continue }

@@ -68,11 +68,14 @@ private enum KeepCommand {
         do {
             let release = try client.release()
             let stored = try client.record()
-            let record = ClusterRecord.whileRunning(release, stored: stored)
+            var record = ClusterRecord.whileRunning(release, stored: stored)
             if record != stored { terminal.complain(try client.store(record)) }
             var stamps: [String: String] = [:]
             for name in Set(release.sets.compactMap { $0.secret }) { stamps[name] = try client.stamp(ofSecret: name) }
             let step = roll.step(for: release, stamps: stamps)
+            if step == .rest, record?.noteRoll(to: ReleaseClient.nodeVersion) == true {
+                terminal.complain(try client.store(record))
+            }
             let line = try client.perform(step)
             return (step == .rest, line)
         } catch {
@@ -114,6 +117,7 @@ private enum GuardCommand {
             controllerCount: try parsed.integer("--controllers", least: 1) ?? 1,
             brokers: Set(parsed.values("--broker")), decommissioned: Set(ids))
         change.securityProtocol = parsed.value("--protocol")
+        change.version = ReleaseClient.nodeVersion
         let client = try ReleaseClient(parsed)
         var release = try client.release()
         let claimed = try client.claimedPods()
@@ -159,6 +163,8 @@ private enum GuardCommand {
             "clusterId cannot change: the volume claims belong to cluster \(id); set it back, or uninstall and delete "
                 + "the claims with all their records"
         case .otherControllerCount(let count): "controllers.replicas cannot change; set it back to \(count)"
+        case .earlierVersion(let version):
+            "all nodes have run Apus \(version), so an earlier release cannot read their data; keep the present image"
         case .otherProtocol(let name):
             "nodes with these values cannot reach the running nodes with \(name); upgrade with allowDowntime, and then "
                 + "delete the pods of all nodes together. To keep a cluster without logins, set sasl.generate to false"
@@ -174,8 +180,8 @@ private enum GuardCommand {
         case .hasReplicas(let id, let count):
             "these values remove broker \(id), which has replicas (\(count)); run 'apus brokers decommission \(id)'"
         case .unknownReplicas(let id):
-            "these values remove broker \(id), which may have replicas; the broker or an active controller of 0.4.0 "
-                + "or later must be ready, and this pod must reach the nodes' port 9404"
+            "these values remove broker \(id), which may have replicas; the broker or the active controller "
+                + "must be ready, and this pod must reach the nodes' port 9404"
         }
     }
 }

@@ -42,6 +42,11 @@ struct ReleaseClient {
         self.namespace = try String(contentsOfFile: "\(directory)/namespace", encoding: .utf8).trimmed
     }
 
+    /// The version of the nodes' image; nil if its tag does not tell. The chart names the tag if this pod has another image.
+    static var nodeVersion: ReleaseVersion? {
+        ReleaseVersion(ProcessArguments.environment["APUS_NODE_TAG"] ?? ApusVersion.current)
+    }
+
     func release() throws -> Release {
         // Argo CD may overwrite the instance label of the objects that it applies. Pods and claims keep theirs.
         let service = "\(self.name)-nodes"
@@ -62,7 +67,7 @@ struct ReleaseClient {
         }
     }
 
-    /// The digest of a Secret, as `roll.sh` computes it; nil if the Secret does not exist. The uid keeps readers of pods
+    /// The digest of a Secret; nil if the Secret does not exist. The uid keeps readers of pods
     /// from guessing passwords.
     func stamp(ofSecret name: String) throws -> String? {
         guard let secret = try self.send("GET", "secrets/\(name)", tolerating: [404]) else { return nil }
@@ -89,9 +94,11 @@ struct ReleaseClient {
 
     func record() throws -> ClusterRecord? {
         guard let map = try self.send("GET", "configmaps/\(self.name)-state", tolerating: [404]) else { return nil }
-        return ClusterRecord(
-            clusterID: map["data"]?["clusterId"]?.string,
+        var record = ClusterRecord(
+            clusterID: map["data"]?["clusterId"]?.string.map { String($0.prefix { $0 != "," }) },
             controllerCount: Int(map["data"]?["controllers"]?.string ?? ""))
+        record.version = map["data"]?["version"]?.string.flatMap { ReleaseVersion($0) }
+        return record
     }
 
     /// Stores the record, or deletes it. Returns a line for the log.
@@ -102,7 +109,13 @@ struct ReleaseClient {
             return "deleted the ConfigMap \(name), because its cluster has no nodes and no volume claims"
         }
         var fields = #""hasRun":"true""#
-        if let id = record.clusterID, let count = record.controllerCount {
+        if var id = record.clusterID, let count = record.controllerCount {
+            if let version = record.version {
+                fields += #","version":"\#(version)""#
+                // A rollback runs the guard of the old image. That of 0.4.0 knows no version, but refuses and prints another id.
+                id +=
+                    ", which has run Apus \(version) and cannot go back to 0.4.0. Keep the claims, and ignore what follows"
+            }
             fields += #","clusterId":\#(Self.quoted(id)),"controllers":"\#(count)""#
         }
         // Unlike a POST, a server-side apply can be permitted for a single name.
@@ -110,17 +123,15 @@ struct ReleaseClient {
             "PATCH", "configmaps/\(name)?fieldManager=apus&force=true", type: "apply-patch+yaml",
             body: #"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"\#(name)"},"data":{\#(fields)}}"#)
         return "recorded in the ConfigMap \(name) that the cluster has run"
+            + (record.version.map { " Apus \($0)" } ?? "")
     }
 
     /// Performs the step, and returns a line for the log.
     func perform(_ step: Roll.Step) throws -> String {
         switch step {
         case .prepare(let group, let stamp):
-            var spec = #""updateStrategy":{"type":"OnDelete","rollingUpdate":null}"#
-            if let stamp {
-                let key = Release.StatefulSet.stampAnnotation
-                spec += #","template":{"metadata":{"annotations":{"\#(key)":\#(Self.quoted(stamp))}}}"#
-            }
+            let key = Release.StatefulSet.stampAnnotation
+            let spec = #""template":{"metadata":{"annotations":{"\#(key)":\#(Self.quoted(stamp))}}}"#
             try self.send(
                 "PATCH", "statefulsets/\(group.name)", type: "merge-patch+json",
                 body: #"{"metadata":{"resourceVersion":\#(Self.quoted(group.resourceVersion))},"spec":{\#(spec)}}"#,
@@ -154,7 +165,7 @@ struct ReleaseClient {
             let text = Self.metrics(of: controller)
             guard Self.value("apus_controller_active", in: text) == 1 else { continue }
             if let count = Self.value("apus_cluster_replicas{broker=\"\(id)\"}", in: text) { return count }
-            // The metric omits empty brokers, but controllers before 0.4.0 lack it altogether.
+            // The metric omits empty brokers. Without any series, it shows them only in a cluster without partitions.
             let hasMetric = text.split(separator: "\n").contains { $0.hasPrefix("apus_cluster_replicas{") }
             if hasMetric || Self.value("apus_cluster_partitions", in: text) == 0 { return 0 }
         }

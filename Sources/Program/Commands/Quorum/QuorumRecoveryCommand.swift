@@ -107,11 +107,6 @@ enum QuorumRecoveryCommand {
                 "warning: node \(node.id) has no report, so the plan ignores its logs. When it starts, its replicas "
                     + "set aside the records that their leaders lack")
         }
-        if outcome.isChanged, !plan.writesLineage {
-            terminal.complain(
-                "warning: all reports are from Apus 0.3.0, so the plan has no loss reports and does not end other quorums. "
-                    + "Unless its quorum has served, inspect all nodes again with this release")
-        }
         let role = plan.voter.key.id == node.id ? "the only voter" : "an observer"
         let lines =
             outcome.setAside.map { "Set aside \($0)" } + [

@@ -183,7 +183,7 @@ struct TransferRoutes: Sendable {
                     registry[$0] == nil && $0.id <= registry.highestID(in: $0.context)
                 }
                 if let first = reused.first, !call[isDryRun], !call[reusesIDs],
-                    call.node.image.hasRelease(ReleaseFeature.reusedIDsLevel)
+                    call.node.image.isUpgraded
                 {
                     throw APIError.conflict(
                         "the id \(first.id) may have had a schema that was deleted permanently; if no record has it, set reuse_ids"

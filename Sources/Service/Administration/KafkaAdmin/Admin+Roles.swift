@@ -26,7 +26,7 @@ extension Admin {
     package func presetRefusal() async throws(ClientError) -> String? {
         let configs = try await self.roleConfigs(named: [Authorizer.allowsEveryoneKey], at: .anyBroker)
         guard let config = configs.first else {
-            return "roles need a later release than Apus 0.3.0; upgrade all nodes"
+            return "roles need this release of Apus; upgrade all nodes"
         }
         guard config.value == "true" else { return nil }
         return "\(Authorizer.allowsEveryoneKey) is true, so a preset would lock out the clients that have no ACLs; "

@@ -289,7 +289,7 @@ private struct GroupCopier: Sendable {
             wanted.append(Jobs(partition: name, offsets: start.offset..<end, rows: nil))
         }
         // An earlier release would give up the jobs that the source keeps.
-        guard self.mirrors.image.hasRelease(ReleaseFeature.unfinishedRecordsLevel) else { return wanted }
+        guard self.mirrors.image.isUpgraded else { return wanted }
         return try await self.exchange(wanted, of: group, with: self.clients.source)
     }
 
@@ -435,7 +435,8 @@ private struct GroupCopier: Sendable {
             image.mirrorTopic(named: $0).map { self.states.contains($0.state) } == true
         }
         let commits = positions.filter { open.contains($0.key.topic) }
-        let isMarked = MirrorFeature.marksCommits(in: image)
+        // A coordinator of Kafka would pass the mark to consumers.
+        let isMarked = MirrorFeature.lacking(in: image).isEmpty
         guard !commits.isEmpty, isMarked || mark == .copied else { return true }
         let request = OffsetCommitRequest.copying(commits, of: group, as: isMarked ? mark : .unknown)
         do {

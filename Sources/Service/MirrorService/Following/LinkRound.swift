@@ -249,7 +249,7 @@ struct LinkRound {
         let mirrors = self.mirrors
         let new = topics.filter { $0.hasUnstoredSkips(in: mirrors.image) }
         guard !new.isEmpty else { return }
-        // A controller of 0.3.0 cannot store them, which must not hold up the round.
+        // A controller that does not answer must not hold up the round.
         _ = await mirrors.within(.seconds(1)) { () async throws -> Bool in
             for topic in new {
                 guard let id = mirrors.image.topicIDs[topic.name] else { continue }
@@ -342,7 +342,6 @@ struct LinkRound {
             self.report.omissions.append(Omission(.acl, "some", reason, isFault: true))
             return nil
         }
-        // A controller of 0.3.0 knows only `grant`.
         if owned.isEmpty, roles.members.isEmpty { return grant }
         return MirrorChange.enroll(roles.members.map(\.description), granting: copy.entries, link: self.link.id)
     }

@@ -93,7 +93,7 @@ package struct Mirrors: Sendable {
                 }
             case .failure(.unsupported):
                 throw MirrorRefusal(
-                    .unsupportedVersion, "the active controller cannot mirror; it needs Apus 0.3 or later")
+                    .unsupportedVersion, "the active controller cannot mirror; it must run Apus")
             case .failure(let error):
                 guard self.now < deadline, await self.pause(for: Self.retryPause) else {
                     throw MirrorRefusal(
@@ -106,13 +106,6 @@ package struct Mirrors: Sendable {
     /// Creates, replaces or deletes a link, and waits until this broker knows that.
     package func commit(_ given: MirrorChange) async throws(MirrorRefusal) {
         let change = self.image.isUpgraded ? given.revised : given
-        // A controller of 0.3.0 would drop the fields that it does not know.
-        var extends = false
-        if case .create(let link) = change { extends = link.isExtended }
-        if case .replace(let old, let new) = change { extends = new.isExtended && !old.isExtended }
-        if extends, let refusal = MirrorFeature.turnRefusal(in: self.image) {
-            throw MirrorRefusal(.unsupportedVersion, refusal)
-        }
         if case let refusal?? = try await self.send(change).first { throw refusal }
         await self.wait {
             switch change {

@@ -170,7 +170,7 @@ struct FactLog {
             try await self.admin.createTopic(draft)
         } catch {
             if isProtected, error.code == .refused(.invalidConfig) || error.code == .refused(.policyViolation) {
-                // Kafka and 0.3.0 lack the config.
+                // Kafka lacks the config.
                 return try await self.create(until: deadline, isProtected: false)
             }
             // The validation of the plan may have used up the quota. The caller tries again.

@@ -328,7 +328,7 @@ package struct ConnectRoutes: Sendable {
         guard !self.allowedURLs.isEmpty else {
             throw .conflict("connectors are off; set apus.connect.allowed.urls on all brokers, and restart them")
         }
-        if let refusal = RoleFeature.refusal(in: call.node.image) { throw .conflict(refusal) }
+        if let refusal = call.node.image.kafkaRefusal { throw .conflict(refusal) }
     }
 
     /// Runs `work` in a turn of the caller's account, if the caller then has the right.

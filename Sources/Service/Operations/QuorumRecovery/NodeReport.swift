@@ -12,9 +12,9 @@ package struct NodeReport: Equatable, Sendable {
         package var topicID: TopicID
         package var directoryID: KafkaUUID
         package var end: OffsetAndEpoch
-        /// The last plan of the quorum under which it was written. Since version 2.
+        /// The last plan of the quorum under which it was written.
         package var plan: String?
-        /// That of the last checkpoint. Since version 2.
+        /// That of the last checkpoint.
         package var highWatermark: Offset = 0
     }
 
@@ -37,13 +37,11 @@ package struct NodeReport: Equatable, Sendable {
     /// The highest id at the ends of its partition logs.
     package var producerID = ProducerID(-1)
     package var logs: [Log] = []
-    /// The addresses of the controllers in its voter set and its configuration. Since version 2.
+    /// The addresses of the controllers in its voter set and its configuration.
     package var controllers: [String] = []
-    /// That of its file. The id of a plan depends on it.
-    var version = NodeReport.latestVersion
 
     package static let bytesMax = 1 << 30
-    static let latestVersion: UInt8 = 2
+    private static let version: UInt8 = 2
     private static let headerSize = 5
 
     package var id: NodeID { self.key.id }
@@ -70,14 +68,13 @@ package struct NodeReport: Equatable, Sendable {
             writer.writeUUID(log.topicID.uuid)
             writer.writeUUID(log.directoryID)
             writer.write(log.end)
-            guard self.version >= 2 else { return }
             writer.writeNullableText(log.plan, compact: true)
             writer.writeInt64(log.highWatermark.rawValue)
         }
-        if self.version >= 2 { writer.writeList(self.controllers) { $0.writeString($1, compact: true) } }
+        writer.writeList(self.controllers) { $0.writeString($1, compact: true) }
         let body = writer.finish()
         var header = ByteWriter()
-        header.writeInteger(self.version)
+        header.writeInteger(Self.version)
         header.writeUInt32(body.withUnsafeBytes { CRC32C.checksum(of: $0) })
         return header.finish().array + body.array
     }
@@ -99,20 +96,19 @@ extension NodeReport {
         let expected = bytes[Self.headerSize..<bytes.count].withUnsafeBytes { CRC32C.checksum(of: $0) }
         do {
             let version = try reader.readInteger(UInt8.self)
-            guard (1...Self.latestVersion).contains(version) else { throw damaged("its version is unknown") }
+            guard version == Self.version else { throw damaged("another release has written it") }
             guard try reader.readUInt32() == expected else { throw damaged("its checksum is wrong") }
-            try self.init(from: &reader, version: version)
+            try self.init(from: &reader)
             try reader.expectEnd()
         } catch {
             throw error as? RecoveryError ?? damaged("\(error)")
         }
     }
 
-    private init(from reader: inout ByteReader, version: UInt8) throws {
+    private init(from reader: inout ByteReader) throws {
         self.init(
             clusterID: try reader.readString(compact: true), key: try reader.readKey(),
             time: Timestamp(try reader.readInt64()))
-        self.version = version
         self.endpoints = try reader.readList {
             QuorumEndpoint(
                 listenerName: try $0.readString(compact: true), host: try $0.readString(compact: true),
@@ -129,10 +125,10 @@ extension NodeReport {
                 name: TopicPartition(
                     topic: try $0.readString(compact: true), partition: PartitionIndex(try $0.readInt32())),
                 topicID: TopicID(try $0.readUUID()), directoryID: try $0.readUUID(), end: try $0.readEnd(),
-                plan: version < 2 ? nil : try $0.readNullableString(compact: true),
-                highWatermark: version < 2 ? 0 : Offset(try $0.readInt64()))
+                plan: try $0.readNullableString(compact: true),
+                highWatermark: Offset(try $0.readInt64()))
         }
-        if version >= 2 { self.controllers = try reader.readList { try $0.readString(compact: true) } }
+        self.controllers = try reader.readList { try $0.readString(compact: true) }
     }
 }
 

@@ -83,12 +83,8 @@ package struct RecoveryPlan: Sendable {
         self.lineage = QuorumLineage(
             plans: self.lineage.plans + [self.id], startOffset: self.start.offset, startEpoch: self.start.epoch,
             formerControllers: self.formerControllers)
-        if self.writesLineage { try self.add([self.lineage.record]) }
+        try self.add([self.lineage.record])
     }
-
-    /// False if all reports have version 1. Other nodes may have got their plan from Apus 0.3.0, so it must have the same id
-    /// and snapshot as there, without a lineage or loss reports.
-    package var writesLineage: Bool { self.reports.contains { $0.version >= 2 } }
 
     /// Throws `liveQuorum` if the plan would begin a second quorum beside that of some running controllers.
     package func check(against running: [QuorumStanding]) throws(RecoveryError) {
@@ -228,10 +224,8 @@ package struct RecoveryPlan: Sendable {
                 records.append(.partition(state.record(topic: topic.id, partition: index)))
             }
         }
-        if self.writesLineage {
-            records += self.image.lossReports.records(adding: self.losses).map { MetadataRecord.config($0) }
-            records += self.pauseMirrors()
-        }
+        records += self.image.lossReports.records(adding: self.losses).map { MetadataRecord.config($0) }
+        records += self.pauseMirrors()
         try self.add(records)
         self.unknownLogs = self.reports.flatMap { report in
             report.logs.filter { !self.explains($0.name, topicID: $0.topicID, on: report.id) }

@@ -291,7 +291,7 @@ package struct StoppedNode {
             paths.append(directory.path(of: try directory.rename(folder, to: .stray, id: id)))
         }
         // The plan has judged these logs, so the broker must not set the others aside too.
-        if plan.hasReport(self.id), isRival, plan.writesLineage {
+        if plan.hasReport(self.id), isRival {
             try directory.setRecoveryPlan(plan.id)
         }
         return paths

@@ -299,14 +299,11 @@ struct MirrorTurnTests {
         #expect(counts == [1, 1, 0])
     }
 
-    @Test("An extended link and a broker of 0.3.0 exclude each other")
-    func oldBroker() throws {
+    @Test("A cluster with a broker of Kafka gets no extended link")
+    func kafkaBroker() throws {
         var site = try TurningSite()
-        let refused = try site.register(3, level: 1)
         try site.change(.release(link: 7))
-        let accepted = try site.register(3, level: 1)
-        #expect(refused == .unsupportedVersion)
-        #expect(accepted == .noError)
+        #expect(try site.test.enroll(3, with: []) == .noError)
         try site.change(.beginTurn(MirrorLink(name: "l", id: 8, file: "f")), refusal: .policyViolation)
     }
 }

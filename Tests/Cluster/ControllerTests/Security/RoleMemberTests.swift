@@ -21,7 +21,7 @@ import Testing
         #expect(stored == members.compactMap { Principal($0) })
     }
 
-    @Test("With an earlier broker, a Connect cluster can only be kept or deleted") func connectClusters() throws {
+    @Test("With a broker of Kafka, a Connect cluster can only be kept or deleted") func connectClusters() throws {
         var test = try TestController()
         let key = "apus.connect.cluster.a.password"
         try test.setDefault(key, "1")
@@ -32,26 +32,26 @@ import Testing
         try test.setDefault(key, "1", expecting: .policyViolation)
     }
 
-    @Test("Roles and brokers of earlier releases exclude each other") func earlierBrokers() throws {
+    @Test("Roles and brokers of Kafka exclude each other") func earlierBrokers() throws {
         var test = try TestController()
         #expect(try test.changeMembers(["User:ann"]) == .noError)
         #expect(try test.enroll(1, with: []) == .unsupportedVersion)
-        #expect(try test.enroll(2, with: [RoleFeature.name]) == .noError)
+        #expect(try test.enroll(2, with: [ReleaseFeature.previousName]) == .noError)
         #expect(try test.changeMembers(["User:ann"], adds: false) == .noError)
         #expect(try test.enroll(1, with: []) == .noError)
         #expect(try test.changeMembers(["User:ann"]) == .policyViolation)
     }
 
-    @Test("With sign-on, an earlier broker can restart during the upgrade, but not return after it") func signOn()
+    @Test("With sign-on, a broker of Kafka can restart during a migration, but not return after it") func signOn()
         throws
     {
         var test = try TestController()
         #expect(try test.enroll(1, with: []) == .noError)
-        #expect(try test.enroll(2, with: [RoleFeature.name, RoleFeature.signOnName]) == .noError)
+        #expect(try test.enroll(2, with: [ReleaseFeature.previousName, RoleFeature.signOnName]) == .noError)
         #expect(try test.enroll(1, with: []) == .noError)
-        #expect(RoleFeature.refusal(in: test.image) != nil)
-        #expect(try test.enroll(1, with: [RoleFeature.name]) == .noError)
-        #expect(RoleFeature.refusal(in: test.image) == nil)
+        #expect(test.image.kafkaRefusal != nil)
+        #expect(try test.enroll(1, with: [ReleaseFeature.previousName]) == .noError)
+        #expect(test.image.kafkaRefusal == nil)
         #expect(try test.enroll(1, with: []) == .unsupportedVersion)
     }
 }

@@ -7,12 +7,12 @@ import Testing
 extension TestController {
     /// Registers and unfences brokers with an object store.
     fileprivate mutating func startWithStore(
-        _ brokers: [NodeID], racks: [String] = [], incarnation: UInt64 = 1, level: Int16 = CloudFeature.range.max
+        _ brokers: [NodeID], racks: [String] = [], incarnation: UInt64 = 1
     ) throws {
         for (index, broker) in brokers.enumerated() {
             var request = Self.registration(broker, incarnation: incarnation, rack: racks.isEmpty ? nil : racks[index])
             var feature = BrokerRegistrationRequest.Feature()
-            (feature.name, feature.maxSupportedVersion) = (CloudFeature.name, level)
+            (feature.name, feature.maxSupportedVersion) = (CloudFeature.name, CloudFeature.range.max)
             request.features.append(feature)
             try self.run { $0.registerBroker(request, context: $1) }
             try self.heartbeat(broker)
@@ -108,18 +108,6 @@ struct CloudTopicTests {
             .invalidReplicaAssignment, .invalidReplicaAssignment,
         ]
         #expect(errors == expected)
-    }
-
-    @Test("Tiering stays on while a broker of release 0.2.0 could get a replica", arguments: [1, 2] as [Int16])
-    func switchBesideEarlierRelease(level: Int16) throws {
-        var test = try TestController()
-        try test.start([0])
-        try test.startWithStore([1])
-        try test.startWithStore([2], level: level)
-        let configs = [("remote.storage.enable", "true"), ("remote.log.delete.on.disable", "true")]
-        try test.createTopic("tiered", replicas: [[1]], configs: configs)
-        let refusal = try test.refusal(toSet: "remote.storage.enable", "false", of: "tiered")
-        #expect(refusal == (level == 1 ? .invalidConfig : .noError))
     }
 
     @Test("AlterConfigs keeps the kind of a topic if it does not name it")

@@ -72,7 +72,7 @@ struct DeletionProtectionTests {
             TestController.creatable("new", partitions: 1, factor: 1, configs: [(DeletionProtection.key, "true")])
         ]
         var feature = ControllerRegistrationRequest.Feature()
-        feature.name = DeletionProtection.key
+        feature.name = ReleaseFeature.previousName
         var registration = ControllerRegistrationRequest()
         registration.controllerId = 101
         for expected in [ErrorCode.invalidConfig, ErrorCode.noError] {

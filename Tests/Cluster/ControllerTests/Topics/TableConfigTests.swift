@@ -23,7 +23,7 @@ extension TestController {
 }
 
 struct TableConfigTests {
-    private static let features: [String] = [TableFeature.name, CloudFeature.name]
+    private static let features: [String] = [ReleaseFeature.previousName, CloudFeature.name]
 
     private static func cluster() throws -> TestController {
         var test = try TestController()
@@ -34,7 +34,7 @@ struct TableConfigTests {
         return test
     }
 
-    @Test("A table needs the feature and a store on all brokers, and then keeps earlier releases out")
+    @Test("A table needs Apus and a store on all brokers, and then keeps Kafka out")
     func brokers() throws {
         var test = try Self.cluster()
         var creation = CreateTopicsRequest()
@@ -44,7 +44,7 @@ struct TableConfigTests {
         let codes = try test.run { $0.createTopics(creation, context: $1) }.response.topics.map(\.errorCode)
         #expect(codes == [.invalidConfig])
         var answers: [Bool] = []
-        for features in [[CloudFeature.name], [TableFeature.name], Self.features] {
+        for features in [[CloudFeature.name], [ReleaseFeature.previousName], Self.features] {
             _ = try test.enroll(1, with: features)
             answers.append(try test.accepts("a.b", ["apus.table": "append"]))
         }

@@ -47,6 +47,22 @@ struct ReleaseChangeTests {
         #expect(change.refusals(for: release, record: nil, replicaCounts: [:]).isEmpty)
     }
 
+    @Test("an earlier release is refused only after all nodes have run a later one") func earlierVersion() throws {
+        var record = self.record
+        func refusals(_ tag: String) -> [ReleaseChange.Refusal] {
+            var change = ReleaseChange(
+                clusterID: "id", controllerCount: 3, brokers: ["a-100", "a-101", "b-200"], decommissioned: [])
+            change.version = ReleaseVersion(tag)
+            return change.refusals(for: Release.sample(), record: record, replicaCounts: [:])
+        }
+        #expect(refusals("0.4.0").isEmpty)
+        let changes = ["next", "0.5.1", "0.5.2", "0.4.0"].map { record.noteRoll(to: ReleaseVersion($0)) }
+        #expect(changes == [false, true, false, false])
+        let existing = try #require(ReleaseVersion("0.5"))
+        #expect(refusals("v0.4.0-arm64") == [.earlierVersion(existing: existing)])
+        for tag in ["0.5.0", "0.10.0", "1.0.0", "next"] { #expect(refusals(tag).isEmpty) }
+    }
+
     @Test("without StatefulSets, the claims tell which brokers exist") func claims() {
         func refusals(_ release: Release, listed: Set<Int>) -> [ReleaseChange.Refusal] {
             ReleaseChange(clusterID: "id", controllerCount: 3, brokers: ["a-100"], decommissioned: listed)

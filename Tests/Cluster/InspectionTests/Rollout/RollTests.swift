@@ -67,15 +67,13 @@ struct RollTests {
         #expect(steps == [.waitForUpgrade, .waitForUpgrade, .waitForUpgrade, .waitForPods(["a-101"])])
     }
 
-    @Test("a changed Secret and rolling updates change the StatefulSet first") func preparation() {
+    @Test("a changed Secret changes the StatefulSet first") func preparation() {
         var release = Release.sample()
         release.sets[0].secret = "s"
         release.sets[0].stamp = "x"
         #expect(self.step(release) == .waitForSecret("s"))
         #expect(self.step(release, stamps: ["s": "x"]) == .rest)
         #expect(self.step(release, stamps: ["s": "y"]) == .prepare(release.sets[0], stamp: "y"))
-        release.sets[1].hasRollingUpdates = true
-        #expect(self.step(release, stamps: ["s": "x"]) == .prepare(release.sets[1], stamp: nil))
     }
 
     @Test("the state of a pod follows from its status") func podStates() throws {

@@ -160,12 +160,12 @@ struct LeaseTests {
         #expect(longestWait < .seconds(1))
     }
 
-    @Test("a message survives its encoding, and every beginning of it is refused but that of 0.2.0")
+    @Test("a message survives its encoding, and every beginning of it is refused")
     func message() throws {
         let message = LeaseMessage(
             broker: 7,
             ByDirection(produce: .init(share: 0.25, rate: 5), fetch: .init(share: 1, rate: 0, wasThrottled: true)))
         #expect(try LeaseMessage(message.bytes) == message)
-        #expect((0..<message.bytes.count).filter { (try? LeaseMessage(message.bytes[0..<$0])) != nil } == [29])
+        #expect((0..<message.bytes.count).filter { (try? LeaseMessage(message.bytes[0..<$0])) != nil }.isEmpty)
     }
 }

@@ -257,24 +257,12 @@ struct RecoveryPlanTests {
         #expect(image.mayLackTopics == isUnexplained)
     }
 
-    @Test("A report of version 1 is read, and gives the plan of its release")
-    func firstVersion() throws {
-        var report = Sample.report(1, log: (5, 9))
-        let body = Array(report.encoded().dropFirst(5).dropLast(10))
-        var header = ByteWriter()
-        header.writeInt8(1)
-        header.writeUInt32(body.withUnsafeBytes { CRC32C.checksum(of: $0) })
-        let bytes = header.finish().array + body
-        report.version = 1
-        #expect(try NodeReport(decoding: ByteSlice(bytes), name: "file") == report)
-        #expect(report.encoded() == bytes)
-        let plan = try RecoveryPlan([report])
-        #expect(!plan.image.quorumLineage.isRecovered && plan.image.lossReports.all.isEmpty)
-        var other = QuorumStanding(clusterID: "one", node: 2, plans: [], phase: .serving, endOffset: plan.start.offset)
-        try plan.check(against: [other])
-        other.endOffset = 9
-        let old = other
-        #expect(refusal { try plan.check(against: [old]) } == .liveQuorum)
+    @Test("A report of another version is refused")
+    func otherVersion() {
+        var bytes = Sample.report(1, log: (5, 9)).encoded()
+        bytes[0] = 1
+        let report = ByteSlice(bytes)
+        #expect(throws: RecoveryError.self) { try NodeReport(decoding: report, name: "file") }
     }
 
     @Test("A report is read back, and refused if it is cut or has a changed byte")

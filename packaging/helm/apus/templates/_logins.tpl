@@ -15,9 +15,9 @@ guard refuses to close a cluster that exists. */}}
 {{- end }}
 {{- end }}
 
-{{/* "true" if the image is a release before 0.5.0, which shows all names and generates no Secret. */}}
+{{/* "true" if the image is release 0.4.0, which shows all names and generates no Secret. */}}
 {{- define "apus.hasOpenImage" -}}
-{{- if regexMatch "^v?0\\.[1-4]($|[^0-9])" (toString .Values.image.tag) }}true{{ end }}
+{{- if regexMatch "^v?0\\.4($|[^0-9])" (toString .Values.image.tag) }}true{{ end }}
 {{- end }}
 
 {{/* "true" if the guard runs, and can generate Secrets. */}}

@@ -25,15 +25,9 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- if or .Values.controllers.hasRun (dig "data" "hasRun" "" $identity) (dig "status" "readyReplicas" 0 $controllers) }}true{{ end }}
 {{- end }}
 
-{{/* "true" if the tag names a release before 0.4.0. */}}
-{{- define "apus.hasOldImage" -}}
-{{- if regexMatch "^v?0\\.[123]($|[^0-9])" (toString .Values.image.tag) }}true{{ end }}
-{{- end }}
-
-{{/* "true" if the release has the keeper, the guard and the test. Images before 0.4.0 lack their commands. */}}
+{{/* "true" if the release has the keeper, the guard and the test. */}}
 {{- define "apus.hasKeeper" -}}
-{{- $isOld := and (not (.Values.keeper).image) (include "apus.hasOldImage" .) }}
-{{- if not (or $isOld (eq (toString (.Values.keeper).enabled) "false")) }}true{{ end }}
+{{- if ne (toString (.Values.keeper).enabled) "false" }}true{{ end }}
 {{- end }}
 
 {{/* Tells the keeper which StatefulSets an upgrade has reached. It omits the values that may hold passwords
@@ -51,27 +45,4 @@ which pods do not show, because a reader of pods could test guesses against it. 
 - name: APUS_CLUSTER_EXISTS
   value: "true"
 {{- end }}
-{{- end }}
-
-{{/* The Secrets of the stored revisions that have no guard, separated by spaces. */}}
-{{- define "apus.unguardedRevisions" -}}
-{{- $names := list }}
-{{- if and .Release.IsUpgrade (include "apus.hasKeeper" .) }}
-{{- $since := include "apus.guardedSince" . | int }}
-{{- /* Helm keeps ten revisions by default. The limit bounds the requests for a long history. */}}
-{{- range untilStep (max 1 (sub $since 100) | int) $since 1 }}
-{{- $name := printf "sh.helm.release.v1.%s.v%d" $.Release.Name . }}
-{{- if lookup "v1" "Secret" $.Release.Namespace $name }}
-{{- $names = append $names $name }}
-{{- end }}
-{{- end }}
-{{- end }}
-{{- join " " $names }}
-{{- end }}
-
-{{/* The revision since which all have the guard. */}}
-{{- define "apus.guardedSince" -}}
-{{- with lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-identity" .Release.Name) }}
-{{- .data.guardedSince | default $.Release.Revision }}
-{{- else }}1{{ end }}
 {{- end }}

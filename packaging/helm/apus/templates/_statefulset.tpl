@@ -29,13 +29,7 @@ spec:
   # No pod becomes ready before a majority of the controllers runs.
   podManagementPolicy: Parallel
   # Rolling updates ignore disruption budgets. They would stop all zones at once, and a controller while another one is down.
-  {{- $live := lookup "apps/v1" "StatefulSet" .root.Release.Namespace $name }}
-  {{- if eq (dig "spec" "updateStrategy" "type" "" $live) "RollingUpdate" }}
-  # Helm cannot remove the defaults of this strategy. The partition keeps it from updating pods, and roll.sh replaces it.
-  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 1000000}}
-  {{- else }}
   updateStrategy: {type: OnDelete}
-  {{- end }}
   {{- with .zone }}
   replicas: {{ int .replicas }}
   ordinals: {start: {{ int .firstId }}}

@@ -18,6 +18,11 @@
 {{- $keeper := .root.Values.keeper | default dict }}
 {{- $container := include "apus.containerSettings" .root | fromYaml }}
 {{- $_ := set $container "image" ($keeper.image | default $container.image) }}
+{{- if $keeper.image }}
+{{- /* The keeper and the guard otherwise take their own version for that of the nodes. */}}
+{{- $tag := .root.Values.image.digest | default .root.Values.image.tag | default .root.Chart.AppVersion }}
+{{- $_ := set $container "env" (list (dict "name" "APUS_NODE_TAG" "value" (include "apus.text" $tag))) }}
+{{- end }}
 {{- $_ := set $container "resources" (include "apus.resources" $keeper.resources | fromJson) }}
 {{- $_ := set $container "terminationMessagePolicy" "FallbackToLogsOnError" }}
 {{- toYaml $container }}

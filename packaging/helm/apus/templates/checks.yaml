@@ -22,6 +22,10 @@
 {{- fail "image.repository must look like registry.example.com/apus; put a tag into image.tag, and a digest into image.digest" }}
 {{- end }}
 
+{{- if regexMatch `^v?0\.[123]($|[^0-9])` (toString .Values.image.tag) }}
+{{- fail "this chart needs Apus 0.4.0 or later; raise image.tag, and see docs/upgrading.md if the cluster runs an older release" }}
+{{- end }}
+
 {{- if and (include "apus.secretArguments" . | fromJsonArray) (not (include "apus.guardMakesSecrets" .)) }}
 {{- fail "only the keeper of Apus 0.5.0 or later generates passwords; set sasl.secretName, or sasl.generate to false for a cluster without logins" }}
 {{- end }}
@@ -32,10 +36,6 @@
 {{- end }}
 
 {{- $workers := include "apus.connectClusters" . | fromJsonArray }}
-{{- if and (or $workers (.Values.signOn).issuer) (include "apus.hasOldImage" .) }}
-{{- fail "connect and signOn need Apus 0.4.0 or later; upgrade image.tag first" }}
-{{- end }}
-
 {{- $groups := pick .Values "controllers" "brokers" "keeper" "apply" }}
 {{- range $workers }}
 {{- $_ := set $groups (print "connect." .id) . }}

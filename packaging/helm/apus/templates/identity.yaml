@@ -67,17 +67,6 @@
 {{- fail (printf "decommissioned has %s, but these values run that broker; remove the id from the list, or the broker from its zone" $id) }}
 {{- end }}
 {{- end }}
-{{- /* A rollback runs the hooks of the revision that it returns to. */}}
-{{- range $id, $zone := $zoneOf }}
-{{- with and (ne (get $zoneBefore $id) $zone) (include "apus.unguardedRevisions" $) }}
-{{- $remedy := printf "first run 'kubectl delete secret --namespace %s %s'" $.Release.Namespace . }}
-{{- /* That command would now delete the present revision too, and Helm would forget the release. */}}
-{{- if eq (include "apus.guardedSince" $ | int) $.Release.Revision }}
-{{- $remedy = "first upgrade without new brokers, and follow the notes of that upgrade" }}
-{{- end }}
-{{- fail (printf "these values add broker %s, and a rollback to a revision that has no guard would remove it; %s" $id $remedy) }}
-{{- end }}
-{{- end }}
 {{- if and (not (kindIs "invalid" .Values.controllers.replaced)) (ge (int .Values.controllers.replaced) (int .Values.controllers.replicas)) }}
 {{- fail "controllers.replaced is not the id of a controller" }}
 {{- end }}
@@ -89,8 +78,5 @@ metadata:
 data:
   {{- toYaml $fixed | nindent 2 }}
   brokers: {{ toJson $zoneOf | quote }}
-  {{- if include "apus.hasKeeper" . }}
-  guardedSince: {{ include "apus.guardedSince" . | quote }}
-  {{- end }}
   isClosed: {{ include "apus.isClosed" . | quote }}
   hasRun: {{ include "apus.hasRun" . | quote }}

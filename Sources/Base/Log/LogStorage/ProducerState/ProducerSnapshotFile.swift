@@ -19,8 +19,8 @@ package enum ProducerSnapshotFile {
 
     /// Encodes `table`, sorted by producer id. The file is named after `table.endOffset`.
     ///
-    /// - Parameter rowsMax: the oldest earlier batches are left out to stay within this count, because 0.3.0 reads no
-    ///   more rows. The last row of each producer is written even beyond the count.
+    /// - Parameter rowsMax: the oldest earlier batches are left out to stay within this count, the limit of an
+    ///   array in a message. The last row of each producer is written even beyond the count.
     package static func encode(_ table: ProducerStateTable, rowsMax: Int = ByteReader.arrayCountMax) -> ByteSlice {
         var snapshot = ProducerSnapshot()
         let entries = table.entries

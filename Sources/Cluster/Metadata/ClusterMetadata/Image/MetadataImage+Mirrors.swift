@@ -89,38 +89,20 @@ extension MirrorLink {
 /// The feature that controllers and the brokers with `apus.mirror.credentials.dir` register. It is never finalized.
 package enum MirrorFeature {
     package static let name = "apus.mirror"
-    /// From this level on, a node knows failbacks, reversals and extended links.
-    package static let turnLevel: Int16 = 3
-    package static let range = FeatureRange(min: 0, max: Self.turnLevel)
+    /// Release 0.4.0 looks for level 3 before it allows an extended link.
+    package static let range = FeatureRange(min: 0, max: 3)
 
     /// Why the cluster cannot have an extended link; nil if it can.
     package static func turnRefusal(in image: MetadataImage) -> String? {
-        func isOld(_ features: [String: FeatureRange]?) -> Bool {
-            features?[Self.name]?.contains(Self.turnLevel) != true
-        }
-        let remedy = "needs a later release than Apus 0.3.0 for this; upgrade it, or unregister it if it is gone"
-        if let broker = Self.lacking(in: image).first { return Self.refusal(for: broker) }
-        if let broker = image.brokerIDs.first(where: { isOld(image.brokers[$0]?.features) }) {
-            return "broker \(broker) \(remedy)"
-        }
-        if let version = image.metadataVersion, version < .controllerRegistration {
-            return "metadata.version is too old to show the releases of the controllers; run 'apus features upgrade'"
-        }
-        let controller = image.controllers.values.filter { isOld($0.features) }.map(\.id).min()
-        return controller.map { "controller \($0) \(remedy)" }
+        Self.lacking(in: image).first.map { Self.refusal(for: $0) } ?? image.kafkaControllerRefusal
     }
 
-    /// Whether all group coordinators know `LeaderEpoch.copied` and `rewound`. Those of 0.3.0 would pass them to consumers.
-    package static func marksCommits(in image: MetadataImage) -> Bool {
-        image.brokerIDs.allSatisfy { image.brokers[$0]?.features[Self.name]?.contains(2) == true }
-    }
-
-    /// The brokers that would not copy their partitions. Those of Kafka and of 0.2.0 would also accept writes.
+    /// The brokers that would not copy their partitions. Those of Kafka would also accept writes.
     package static func lacking(in image: MetadataImage) -> [NodeID] {
         image.brokerIDs.filter { image.brokers[$0]?.features[Self.name]?.contains(1) != true }
     }
 
     package static func refusal(for broker: NodeID) -> String {
-        "broker \(broker) cannot mirror; every broker must run Apus 0.3 or later with apus.mirror.credentials.dir"
+        "broker \(broker) cannot mirror; every broker must run Apus with apus.mirror.credentials.dir"
     }
 }

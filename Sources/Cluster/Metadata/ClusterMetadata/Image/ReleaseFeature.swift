@@ -1,34 +1,62 @@
-/// The feature by which a node registers its release. It is never finalized, so Kafka can still read the metadata.
+/// The level of a node's release, from the features that it registers. None is finalized, so Kafka can read the metadata.
+///
+/// | level | node |
+/// |---|---|
+/// | 0 | Kafka, or a registration that a release before 0.4.0 has left |
+/// | 4 | Apus 0.4.0, during a rolling upgrade |
+/// | 5 | this release |
 package enum ReleaseFeature {
     package static let name = "apus.release"
-    /// Raise it in a release whose stored formats or rules must wait for the end of a rolling upgrade.
+    /// Raise it in a release whose stored formats or rules must wait for the end of a rolling upgrade. The rules that ask
+    /// `isUpgraded` today must then ask only for Apus, or they would pause during that upgrade.
     package static let level: Int16 = 5
     package static let range = FeatureRange(min: 0, max: Self.level)
-    /// From this level on, share groups keep failed jobs, and groups begin at the start of added partitions.
-    package static let unfinishedRecordsLevel: Int16 = 5
-    /// From this level on, a table removes the rows of truncated records, so an append table may have delete files.
-    package static let tableCutsLevel: Int16 = 5
-    /// From this level on, an import of schemas needs consent to reuse an id. The mirrors of earlier releases cannot give it.
-    package static let reusedIDsLevel: Int16 = 5
-    /// From this level on, a mirror appends a commit marker only when all partitions have the transaction.
-    package static let stagedCommitsLevel: Int16 = 5
-    /// From this level on, a broker answers a query for the fingerprints of a commit. Earlier ones would write the markers.
-    package static let commitProofsLevel: Int16 = 5
+    package static let previousLevel: Int16 = 4
+    /// Release 0.4.0 registers this feature instead of a level.
+    package static let previousName = "apus.roles"
 
-    /// Whether a node with these features runs this release or a later one.
-    package static func isCurrent(_ features: [String: FeatureRange]) -> Bool {
-        features[Self.name]?.contains(Self.level) == true
+    /// What every node registers. Release 0.4.0 takes a node without the last two for one of Kafka.
+    package static let registered: [String: FeatureRange] = [
+        Self.name: Self.range,
+        Self.previousName: FeatureRange(min: 0, max: 1),
+        "apus.tables": FeatureRange(min: 0, max: 1),
+    ]
+
+    package static func level(of features: [String: FeatureRange]) -> Int16 {
+        features[Self.name]?.max ?? (features[Self.previousName] == nil ? 0 : Self.previousLevel)
     }
+
+    /// Whether the node enforces roles, tables and deletion protection, which Kafka would ignore.
+    package static func isApus(_ features: [String: FeatureRange]) -> Bool {
+        Self.level(of: features) >= Self.previousLevel
+    }
+
+    /// Whether the node runs this release or a later one.
+    package static func isCurrent(_ features: [String: FeatureRange]) -> Bool { Self.level(of: features) >= Self.level }
 }
 
 extension MetadataImage {
     /// Whether every registered broker and controller runs this release or a later one. It is false again while a node of
-    /// an earlier release or of Kafka is registered.
-    package var isUpgraded: Bool { self.hasRelease(ReleaseFeature.level) }
-
-    /// The same for a fixed level, so it stays true during later upgrades. A rule that prevents a loss must use this.
-    package func hasRelease(_ level: Int16) -> Bool {
-        self.brokers.values.allSatisfy { $0.features[ReleaseFeature.name]?.contains(level) == true }
-            && self.controllers.values.allSatisfy { $0.features[ReleaseFeature.name]?.contains(level) == true }
+    /// Kafka is registered.
+    package var isUpgraded: Bool {
+        self.brokers.values.allSatisfy { ReleaseFeature.isCurrent($0.features) }
+            && self.controllers.values.allSatisfy { ReleaseFeature.isCurrent($0.features) }
     }
+
+    /// Why the cluster cannot use a feature that Kafka lacks; nil if all nodes run Apus.
+    package var kafkaRefusal: String? {
+        let broker = self.brokers.values.filter { !ReleaseFeature.isApus($0.features) }.map(\.id).min()
+        return broker.map { "broker \($0) \(Self.kafkaRemedy)" } ?? self.kafkaControllerRefusal
+    }
+
+    /// The same for a feature that only the controllers enforce. Any of them may become the active one.
+    package var kafkaControllerRefusal: String? {
+        if let version = self.metadataVersion, version < .controllerRegistration {
+            return "metadata.version is too old to show the releases of the controllers; run 'apus features upgrade'"
+        }
+        let controller = self.controllers.values.filter { !ReleaseFeature.isApus($0.features) }.map(\.id).min()
+        return controller.map { "controller \($0) \(Self.kafkaRemedy)" }
+    }
+
+    private static let kafkaRemedy = "needs this release of Apus for this; upgrade it, or unregister it if it is gone"
 }

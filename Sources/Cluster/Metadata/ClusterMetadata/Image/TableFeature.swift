@@ -1,9 +1,7 @@
 import Core
 
-/// The feature that nodes register if they know tables. It is never finalized.
+/// What a cluster needs for tables, and their limits.
 package enum TableFeature {
-    package static let name = "apus.tables"
-    package static let range = FeatureRange(min: 0, max: 1)
     /// How many tables may be switched on. One coordinator keeps the metadata of all of them in memory.
     package static let countMax = 1000
     /// Of a table's topic. The record of a commit has up to 55 bytes for each, and must fit into a batch of 8 MiB.
@@ -11,7 +9,7 @@ package enum TableFeature {
 
     /// Why no table can be switched on; nil if one can. Any broker may come to lead its topic or to coordinate it.
     package static func refusal(in image: MetadataImage) -> String? {
-        if let refusal = image.refusal(ofFeature: Self.name) { return refusal }
+        if let refusal = image.kafkaRefusal { return refusal }
         let broker = image.brokers.values.filter { !$0.hasObjectStore }.map(\.id).min()
         return broker.map { "broker \($0) has no object store; set apus.cloud.store on all brokers" }
     }

@@ -14,7 +14,7 @@ package enum MirrorChange: Equatable, Sendable {
     case move([MovedTopic], link: Int64)
     /// All ACLs that the link should have here. Those that it has added before and that are missing are removed.
     case grant([AccessControlEntry], link: Int64)
-    /// Adds to the gaps of a topic. A controller of 0.3.0 refuses it.
+    /// Adds to the gaps of a topic.
     case note(CopyGaps, topic: TopicID)
     /// Creates the link as `turning`, in place of an ended link with the same name and source.
     case beginTurn(MirrorLink)
@@ -52,7 +52,7 @@ package struct FollowedTopic: Equatable, Sendable {
     package var safeSince: Timestamp?
     /// The `MirrorTopic.starts` of a new topic.
     package var starts: [Offset] = []
-    /// Additions to `MirrorTopic.seenStarts`. A controller of 0.3.0 ignores them.
+    /// Additions to `MirrorTopic.seenStarts`.
     package var seenStarts: [Offset] = []
 
     package struct Config: Equatable, Sendable {
@@ -109,7 +109,7 @@ package enum MirrorMove: Equatable, Sendable {
 package struct MovedTopic: Equatable, Sendable {
     package var id: TopicID
     package var move: MirrorMove
-    /// Of a failure. The causes follow all topics in the payload, because 0.3.0 neither sends nor reads them.
+    /// Of a failure. The causes follow all topics in the payload.
     package var cause: MirrorCause?
     /// The `MirrorTopic.sharedEnds` of a move that promotes. The controller keeps as many as fit.
     package var sharedEnds: [Offset] = []

@@ -86,7 +86,7 @@ package struct MirrorLink: Hashable, Sendable {
     /// Each comparison of two producers hashes them with all former ids.
     package static let formerIDsMax = 16
     static let keyPrefix = "apus.mirror.link."
-    /// Precedes the stored value of an extended link. Release 0.3.0 takes it for an unknown version.
+    /// Precedes the stored value of an extended link.
     static let extendedPrefix = "03"
 
     package init(name: String, id: Int64, file: String) {
@@ -115,7 +115,7 @@ package struct MirrorLink: Hashable, Sendable {
     /// Whether a reversal has begun, and is neither done nor undone.
     package var isReversing: Bool { self.reversal?.phase == .switching || self.reversal?.phase == .undoing }
 
-    /// Whether it relies on fields that release 0.3.0 would ignore. All nodes then need `MirrorFeature.turnLevel`.
+    /// Whether it turns, or relies on fields that the first stored form lacks. All nodes must then run Apus.
     package var isExtended: Bool {
         guard self.state != .ended else { return false }
         if self.state == .turning || !self.formerIDs.isEmpty || self.reversal != nil { return true }

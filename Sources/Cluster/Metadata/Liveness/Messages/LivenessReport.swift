@@ -34,7 +34,7 @@ package struct LivenessReport: Equatable, Sendable {
     /// Whether a recent probe of the object store has succeeded.
     package var isStoreConfirmed = false
     package var peers: [Peer] = []
-    /// Orders the reports of one process. It is 0 in a report of release 0.3.0, which lacks the field.
+    /// Orders the reports of one process.
     package var beat: Int64 = 0
 
     package init(broker: NodeID, epoch: BrokerEpoch, threshold: Threshold) {

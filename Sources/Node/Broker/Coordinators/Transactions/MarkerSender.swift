@@ -89,7 +89,8 @@ struct MarkerSender: Sendable {
         let collect: @Sendable ([MarkerResult]) -> Void = { results in
             for result in results { collected.add(result, at: first.partitioningIndex { $0 >= result.partition }) }
         }
-        guard markers.transactionVersion < 2, first.count > 1, image.hasRelease(ReleaseFeature.commitProofsLevel) else {
+        // A broker of 0.4.0 would write the markers instead of answering the query.
+        guard markers.transactionVersion < 2, first.count > 1, image.isUpgraded else {
             return self.write(markers, to: first, image, of: shard, report: collect)
         }
         self.sumFingerprints(of: markers, in: first, image) { sum in

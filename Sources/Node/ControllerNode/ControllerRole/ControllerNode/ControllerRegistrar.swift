@@ -87,10 +87,7 @@ extension ControllerRegistration {
                 name: listener.name, host: advertised.named(listener.name)?.host ?? listener.host,
                 port: listener.port, securityProtocol: listener.securityProtocol.rawValue)
         }
-        var features = SupportedFeatures.ranges
-        features[ReleaseFeature.name] = ReleaseFeature.range
-        features[RoleFeature.name] = RoleFeature.range
-        features[TableFeature.name] = TableFeature.range
+        var features = SupportedFeatures.ranges.merging(ReleaseFeature.registered) { own, _ in own }
         features[MirrorFeature.name] = MirrorFeature.range
         features[DeletionProtection.key] = DeletionProtection.range
         self.init(

@@ -139,7 +139,7 @@ package struct WebListenerSecurity: Sendable {
 
     /// Why the cluster is not ready for single sign-on; nil if it is.
     package var signOnRefusal: String? {
-        self.policy.flatMap { RoleFeature.refusal(in: $0.credentials.metadata.current.image) }
+        self.policy.flatMap { $0.credentials.metadata.current.image.kafkaRefusal }
     }
 
     /// Binds the address.

@@ -72,7 +72,7 @@ struct BearerConfiguration {
         let metadata = self.metadata
         var rules = given
         rules.groupsClaim = GroupsClaim(claim)
-        rules.groupsRefusal = { RoleFeature.refusal(in: metadata.current.image) }
+        rules.groupsRefusal = { metadata.current.image.kafkaRefusal }
         rules.superUsers = Set(authorizer.superUsers.map { ExactText($0) })
         return rules
     }

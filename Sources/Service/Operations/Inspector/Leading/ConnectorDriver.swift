@@ -47,7 +47,7 @@ final class ConnectorDriver: @unchecked Sendable {
         guard self.parts.environment.connect != nil else {
             return "broker \(self.parts.configuration.nodeID) lacks apus.connect.allowed.urls; set it on all brokers"
         }
-        return RoleFeature.refusal(in: self.parts.image)
+        return self.parts.image.kafkaRefusal
     }
 
     private func supervisor(of cluster: ConnectCluster) -> ConnectorSupervisor {

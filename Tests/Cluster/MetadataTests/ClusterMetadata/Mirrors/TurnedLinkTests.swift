@@ -7,7 +7,7 @@ import Wire
 struct TurnedLinkTests {
     private let plain = MirrorLink(name: "l", id: 1, file: "f")
 
-    @Test("Only an extended link is stored so that the decoder of 0.3.0 refuses it")
+    @Test("Only an extended link is stored with a prefix")
     func storage() throws {
         var extended = self.plain
         extended.start = .time(5)

@@ -1,16 +1,12 @@
 #!/usr/bin/env bash
-# Builds the program of each earlier release from the history of this repository, as .local/releases/VERSION/apus, and
-# installs the libraries that it needs. A program that is there and starts is not built again. Tests/Upgrades runs them.
+# Builds the program of the previous release from the history of this repository, as .local/releases/VERSION/apus, and
+# installs the libraries that it needs. A program that is there and starts is not built again. Tests/Upgrades runs it.
 set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 
-releases=(
-    0.1.0=ed7006d37e3db272e8a43f4bd8cb42c43a99954a
-    0.2.0=370c8d79748fa25c4e1daccc5f7b8cac51933dc7
-    0.3.0=7299018166f43276b69036b2ca4170a2e9a23c42
-    0.4.0=c3b95ee1b7444d5b436fb151ae17ce60765addcf
-)
-# The earlier manifests lack `shortBuild` of Package.swift. A newer compiler may have warnings, which they treat as errors.
+version=0.4.0
+commit=c3b95ee1b7444d5b436fb151ae17ce60765addcf
+# Its manifest lacks `shortBuild` of Package.swift. A newer compiler may have warnings, which it treats as errors.
 compiler=(-whole-module-optimization -disable-batch-mode -no-emit-module-separately-wmo -num-threads 1
     -Xfrontend -enable-single-module-llvm-emission -no-warnings-as-errors)
 options=(--product apus --disable-index-store -debug-info-format none)
@@ -19,7 +15,7 @@ for flag in "${compiler[@]}"; do
 done
 
 fail() {
-    echo "earlier releases: $*" >&2
+    echo "previous release: $*" >&2
     exit 1
 }
 
@@ -33,12 +29,12 @@ require_commit() { # require_commit VERSION COMMIT
 
 build() { # build VERSION COMMIT
     local tree=.local/releases/$1/build
-    echo "earlier releases: building $1"
+    echo "previous release: building $1"
     trap 'rm -rf .local/releases/*/build' EXIT
     rm -rf "$tree"
     mkdir -p "$tree"
     git archive "$2" | tar -x -C "$tree"
-    # Today's setup installs the libraries of the manifest beside it. That of 0.1.0 would also install the tools of its tests.
+    # Today's setup installs the libraries of the manifest beside it.
     cp scripts/setup.sh "$tree/scripts/setup.sh"
     "$tree/scripts/setup.sh" --build
     "${SWIFT:-swift}" build --package-path "$tree" "${options[@]}"
@@ -46,11 +42,7 @@ build() { # build VERSION COMMIT
     rm -rf "$tree"
 }
 
-for release in "${releases[@]}"; do
-    version=${release%=*}
-    commit=${release#*=}
-    if ! ".local/releases/$version/apus" --version &>/dev/null; then
-        require_commit "$version" "$commit"
-        build "$version" "$commit"
-    fi
-done
+if ! ".local/releases/$version/apus" --version &>/dev/null; then
+    require_commit "$version" "$commit"
+    build "$version" "$commit"
+fi
