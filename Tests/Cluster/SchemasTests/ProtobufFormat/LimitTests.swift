@@ -74,7 +74,7 @@ import Wire
         }
     }
 
-    /// All prefixes, and copies with a few random bytes changed.
+    /// All prefixes, a copy for each byte with its lowest bit flipped, and copies with a few random bytes changed.
     private static func variants(of bytes: [UInt8]) -> [[UInt8]] {
         var random = SeededRandom(seed: 1)
         let mutants = (0..<120).map { _ in
@@ -86,15 +86,40 @@ import Wire
             }
             return mutant
         }
-        return bytes.indices.map { Array(bytes[..<$0]) } + mutants
+        let flipped: [[UInt8]] = bytes.indices.map { index in
+            var mutant = bytes
+            mutant[index] ^= 1
+            return mutant
+        }
+        return bytes.indices.map { Array(bytes[..<$0]) } + flipped + mutants
+    }
+
+    /// What `read` makes of the variants that it accepts. It must refuse some, and accept some with a changed byte.
+    private static func accepted<Value>(
+        variantsOf bytes: [UInt8], sourceLocation: SourceLocation = #_sourceLocation,
+        by read: ([UInt8]) throws -> Value
+    ) -> [Value] {
+        let variants = Self.variants(of: bytes)
+        var values: [Value] = []
+        var changedCount = 0
+        for variant in variants {
+            guard let value = try? read(variant) else { continue }
+            values.append(value)
+            if !bytes.starts(with: variant) { changedCount += 1 }
+        }
+        #expect(changedCount > 0, "every variant with a changed byte is refused", sourceLocation: sourceLocation)
+        #expect(values.count < variants.count, "no variant is refused", sourceLocation: sourceLocation)
+        return values
     }
 
     @Test("A damaged schema is refused or prints stably")
     func aDamagedSchemaIsRefusedOrPrintsStably() throws {
         let descriptor = try #require(Base64.decode(Array(try ProtobufSchema(Self.small).serialized.utf8)))
-        let texts = Self.variants(of: Array(Self.small.utf8)).map { String(decoding: $0, as: UTF8.self) }
-        for text in texts + Self.variants(of: descriptor).map(base64) {
-            guard let schema = try? ProtobufSchema(text, isNew: false) else { continue }
+        let fromText = Self.accepted(variantsOf: Array(Self.small.utf8)) {
+            try ProtobufSchema(String(decoding: $0, as: UTF8.self), isNew: false)
+        }
+        let fromDescriptor = Self.accepted(variantsOf: descriptor) { try ProtobufSchema(base64($0), isNew: false) }
+        for schema in fromText + fromDescriptor {
             for normalized in [false, true] {
                 let printed = schema.text(normalized: normalized)
                 #expect(try ProtobufSchema(printed, isNew: false).text(normalized: normalized) == printed)
@@ -105,14 +130,12 @@ import Wire
     @Test("A damaged record is refused or gives JSON")
     func aDamagedRecordIsRefusedOrGivesJSON() throws {
         let schema = try ProtobufSchema(Samples.proto3)
-        for payload in Self.variants(of: try schema.payload(Self.record)) {
-            guard let json = try? schema.json(payload) else { continue }
-            _ = try ExactJSON(Array(json.utf8), else: .invalidData)
+        let texts = Self.accepted(variantsOf: try schema.payload(Self.record)) { try schema.json($0) }
+        for json in texts { _ = try ExactJSON(Array(json.utf8), else: .invalidData) }
+        let payloads = Self.accepted(variantsOf: Array(Self.record.utf8)) {
+            try schema.payload(String(decoding: $0, as: UTF8.self))
         }
-        for json in Self.variants(of: Array(Self.record.utf8)) {
-            guard let payload = try? schema.payload(String(decoding: json, as: UTF8.self)) else { continue }
-            _ = try schema.json(payload)
-        }
+        for payload in payloads { _ = try schema.json(payload) }
     }
 
     @Test("Empty lists count toward the size of the JSON")
