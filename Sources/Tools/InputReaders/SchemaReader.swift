@@ -50,7 +50,7 @@ enum SchemaReader {
         _ = Result { try schema.parsed.decode(ByteSlice(payload), as: .first, style: .readable, into: &readable) }
         guard case .success(let parsed) = Result(catching: { try FieldCondition(condition) }) else { return }
         for test in parsed.tests {
-            _ = schema.hasField(at: test.path)
+            _ = schema.parsed.hasField(at: test.path)
             _ = FieldPath(names: schema.parsed.readablePath(test.path, in: .first)).text(inJSON: readable.bytes)
             if case .avro(let avro) = schema { _ = payload.withUnsafeBytes { avro.search(for: test).holds(in: $0) } }
         }

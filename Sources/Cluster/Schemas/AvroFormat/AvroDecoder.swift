@@ -62,8 +62,8 @@ struct AvroDecoder {
         case .boolean: json.boolean(try self.reader.boolean())
         case .int: json.integer(try self.reader.int())
         case .long: json.integer(try self.reader.long())
-        case .float: Self.write(number: try self.reader.float(), into: &json)
-        case .double: Self.write(number: try self.reader.double(), into: &json)
+        case .float: json.floatingPoint(try self.reader.float())
+        case .double: json.floatingPoint(try self.reader.double())
         case .bytes: try self.write(bytes: self.reader.sizedBytes(), into: &json)
         case .fixed: try self.write(bytes: self.reader.take(self.types[type].size), into: &json)
         case .string:
@@ -130,14 +130,6 @@ struct AvroDecoder {
     private func write(bytes: UnsafeRawBufferPointer, into json: inout JSONWriter) throws(PayloadFault) {
         try self.checkRoom(for: bytes.count, in: json)
         bytes.withCodePoints { json.string(utf8: $0) }
-    }
-
-    private static func write(number: some FloatingPoint & CustomStringConvertible, into json: inout JSONWriter) {
-        if number.isFinite {
-            json.raw(number.description.utf8)
-        } else {
-            json.string(number.isNaN ? "NaN" : number < 0 ? "-Infinity" : "Infinity")
-        }
     }
 
     private func checkRoom(for size: Int, in json: JSONWriter) throws(PayloadFault) {

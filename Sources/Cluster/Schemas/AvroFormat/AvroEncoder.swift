@@ -327,17 +327,6 @@ extension AvroType.Kind {
 }
 
 extension ExactJSON {
-    /// Nil for a number beyond the range of the type.
-    fileprivate func number<Number: FloatingPoint & LosslessStringConvertible>(as _: Number.Type) -> Number? {
-        switch self {
-        case .number(let digits): Number(digits).flatMap { $0.isFinite ? $0 : nil }
-        case .text("NaN"): Number.nan
-        case .text("Infinity"): Number.infinity
-        case .text("-Infinity"): -Number.infinity
-        default: nil
-        }
-    }
-
     /// The value in a message.
     fileprivate var summary: String {
         switch self {

@@ -180,7 +180,7 @@ struct AvroParser {
 
     /// Gives a field or a symbol the next position.
     private func declare(_ name: String, as role: String, in type: inout AvroType) throws(SchemaError) {
-        guard !self.checksNames || AvroName.isIdentifier(name.utf8) else {
+        guard !self.checksNames || name.isIdentifier else {
             throw self.invalid("'\(name.excerpt)' is not a valid name for a \(role)")
         }
         guard type.positions.updateValue(type.positions.count, forKey: ExactText(name)) == nil else {

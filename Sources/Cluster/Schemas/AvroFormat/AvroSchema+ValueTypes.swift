@@ -20,7 +20,7 @@ extension AvroSchema {
     }
 
     private func valueType(of type: AvroType) -> ValueType {
-        var result = ValueType(type.logicalKind ?? self.kind(of: type))
+        var result = ValueType(self.kind(of: type))
         result.size = type.kind == .fixed ? type.size : nil
         result.symbols = type.symbols
         for field in type.fields {
@@ -46,6 +46,7 @@ extension AvroSchema {
     }
 
     private func kind(of type: AvroType) -> ValueType.Kind {
+        if let logical = type.logical { return logical.valueKind(precision: type.precision.map { Int($0) }) ?? .text }
         switch type.kind {
         case .null: return .null
         case .boolean: return .boolean
@@ -63,21 +64,6 @@ extension AvroSchema {
             let count = type.children.count(where: { self.table.types[$0].kind != .null })
             guard count > 0 else { return .json }
             return count == 1 ? .optional : .union
-        }
-    }
-}
-
-extension AvroType {
-    fileprivate var logicalKind: ValueType.Kind? {
-        guard let logical = self.logical else { return nil }
-        switch logical {
-        case .decimal(let scale):
-            return ValueType.Kind(precision: self.precision.map { Int($0) }, scale: scale) ?? .text
-        case .bigDecimal, .variableScaleDecimal, .uuid: return .text
-        case .date: return .date
-        case .time(let unit): return .time(unit)
-        case .instant(let unit): return .instant(unit)
-        case .localInstant(let unit): return .localInstant(unit)
         }
     }
 }

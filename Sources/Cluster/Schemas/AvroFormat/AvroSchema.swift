@@ -14,10 +14,8 @@ package struct AvroSchema: ParsedSchema {
     ///
     /// - Throws: `invalidSchema` or `tooLarge`. The syntax of names and the defaults are checked only if `isNew`.
     package init(_ text: String, imports: [SchemaImport<AvroSchema>], isNew: Bool) throws(SchemaError) {
-        try Self.checkSize(of: text)
-        guard imports.count <= SchemaLimits.referencesMax else {
-            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.referencesMax) references")
-        }
+        try SchemaLimits.check(text: text)
+        try SchemaLimits.check(referenceCount: imports.count)
         var imported = imports.first?.schema.table ?? TypeTable()
         for other in imports.dropFirst() { try imported.merge(other.schema.table) }
         self.importedCount = imported.types.count
@@ -29,8 +27,8 @@ package struct AvroSchema: ParsedSchema {
 
         try parser.checkDefaults()
         // Printing can make a text longer, and the registry must be able to parse what it stores.
-        try Self.checkSize(of: self.text(normalized: false))
-        try Self.checkSize(of: self.text(normalized: true))
+        try SchemaLimits.check(text: self.text(normalized: false))
+        try SchemaLimits.check(text: self.text(normalized: true))
     }
 
     /// The schema as Avro's Java library prints it, with imported types by name only. The normalized text has full
@@ -113,11 +111,5 @@ package struct AvroSchema: ParsedSchema {
     /// Prepares a test for many payloads of this schema.
     package func search(for test: FieldTest) -> AvroSearch {
         AvroSearch(test, table: self.table, root: self.root)
-    }
-
-    private static func checkSize(of text: String) throws(SchemaError) {
-        guard text.utf8.count <= SchemaLimits.textBytesMax else {
-            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.textBytesMax) bytes")
-        }
     }
 }

@@ -103,7 +103,7 @@ extension AvroType {
     private func decimal(_ text: String, _ budget: inout Budget) throws(SchemaError) -> ExactJSON {
         let number = try ExactNumber(text)
         // A value with its own scale keeps the zeros at the end of its fraction.
-        let fraction = text.utf8.drop { $0 != UInt8(ascii: ".") }.dropFirst().prefix { $0 &- 0x30 < 10 }
+        let fraction = text.utf8.drop { $0 != UInt8(ascii: ".") }.dropFirst().prefix(while: \.isDigit)
         var scale = Int32(clamping: max(fraction.count, -number.exponent))
         if case .decimal(let declared)? = self.logical { scale = Int32(clamping: declared) }
         let precision = min(Int(clamping: self.precision ?? .max), ExactNumber.unscaledDigitsMax)

@@ -113,18 +113,7 @@ struct AvroName: Hashable, Sendable {
         self.full = ExactText(namespace.isEmpty ? simple : namespace + "." + simple)
     }
 
-    var isValid: Bool {
-        let parts = self.full.text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-        return parts.allSatisfy(Self.isIdentifier)
-    }
-
-    /// Whether the bytes are letters, digits and underscores of ASCII, and do not begin with a digit.
-    static func isIdentifier(_ bytes: some Collection<UInt8>) -> Bool {
-        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
-        let letters = UInt8(ascii: "a")...UInt8(ascii: "z")
-        guard let first = bytes.first, !digits.contains(first) else { return false }
-        return bytes.allSatisfy { letters.contains($0 | 0x20) || digits.contains($0) || $0 == UInt8(ascii: "_") }
-    }
+    var isValid: Bool { self.full.text.nameParts.allSatisfy(\.isIdentifier) }
 }
 
 /// The place of a value or a type, for messages: `items[2].price`, or `items[].price` for all elements.

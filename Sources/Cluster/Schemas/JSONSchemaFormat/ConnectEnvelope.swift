@@ -7,7 +7,7 @@ import Wire
 package struct ConnectEnvelope: Sendable {
     /// The bytes before the value of the payload.
     private let head: ByteSlice
-    /// Describes where the whole record has a `ConnectType`.
+    /// Describes where the whole record has a `LogicalType`.
     private let schema: JSONSchema
 
     /// The last byte belongs to the schema.
@@ -79,7 +79,7 @@ package struct ConnectEnvelope: Sendable {
             ExactJSON.Member("title", connect["name"] ?? .null),
             ExactJSON.Member("connect.parameters", connect["parameters"] ?? .null),
         ])
-        if ConnectType(of: titled) != nil { return titled }
+        if LogicalType(titleOf: titled) != nil { return titled }
         for (name, keyword) in [("items", "items"), ("values", "additionalProperties")] {
             guard let part = connect[name], let schema = Self.translated(part) else { continue }
             return ExactJSON.object([ExactJSON.Member(keyword, schema)])

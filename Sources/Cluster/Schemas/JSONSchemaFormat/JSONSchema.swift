@@ -7,12 +7,8 @@ package struct JSONSchema: ParsedSchema {
 
     /// - Throws: `invalidSchema` or `tooLarge`.
     package init(_ text: String, imports: [SchemaImport<JSONSchema>], isNew: Bool) throws(SchemaError) {
-        guard text.utf8.count <= SchemaLimits.textBytesMax else {
-            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.textBytesMax) bytes")
-        }
-        guard imports.count <= SchemaLimits.referencesMax else {
-            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.referencesMax) references")
-        }
+        try SchemaLimits.check(text: text)
+        try SchemaLimits.check(referenceCount: imports.count)
         let documents = imports.map { SchemaImport(name: $0.name, schema: $0.schema.document) }
         self.document = try DocumentParser.parse(text, imports: documents, isNew: isNew)
     }
@@ -45,7 +41,7 @@ package struct JSONSchema: ParsedSchema {
 
     /// Debezium's decimal of a variable scale as a JSON number; nil if the JSON is not such a decimal.
     package static func number(ofVariableScale json: [UInt8]) -> [UInt8]? {
-        ConnectType.variableScaleDecimal.withValue(of: json) { value -> [UInt8] in
+        LogicalType.variableScaleDecimal.withValue(of: json) { value -> [UInt8] in
             var writer = JSONWriter()
             value.write(to: &writer)
             return writer.bytes

@@ -11,15 +11,11 @@ package struct ProtobufSchema: ParsedSchema {
     /// - Parameter text: `.proto` text, or a FileDescriptorProto in Base64.
     package init(_ text: String, imports: [SchemaImport<ProtobufSchema>], isNew: Bool) throws(SchemaError) {
         // Printing can make a text longer, so a stored one may exceed the limit.
-        guard !isNew || text.utf8.count <= SchemaLimits.textBytesMax else {
-            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.textBytesMax) bytes")
-        }
+        if isNew { try SchemaLimits.check(text: text) }
         self.references = imports.reduce(into: Set(imports.map { ExactText($0.name) })) { names, entry in
             names.formUnion(entry.schema.references)
         }
-        guard self.references.count <= SchemaLimits.referencesMax else {
-            throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.referencesMax) references")
-        }
+        try SchemaLimits.check(referenceCount: self.references.count)
         let files = Dictionary(imports.map { (ExactText($0.name), $0.schema.linked) }) { first, _ in first }
         self.linked = try Linker.link(try Self.read(text), isNew: isNew) { path in
             files[ExactText(path)] ?? BuiltInImports.file(at: path)

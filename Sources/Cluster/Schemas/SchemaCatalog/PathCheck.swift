@@ -49,12 +49,13 @@ package struct PathCheck: Sendable {
         }
         self.acceptFields(of: schema)
         guard !self.isSettled, self.fields.count < SchemaLimits.fieldsMax else { return }
-        for field in schema.fields(of: .first) where field.path.reduce(0, { $0 + $1.utf8.count }) <= Self.pathBytesMax {
+        let fields = schema.parsed.fields(of: .first)
+        for field in fields where field.path.reduce(0, { $0 + $1.utf8.count }) <= Self.pathBytesMax {
             self.fields.append(FieldPath(names: field.path))
         }
     }
 
-    mutating func acceptFields(of schema: AnySchema) { self.unknown.removeAll { schema.hasField(at: $0.names) } }
+    mutating func acceptFields(of schema: AnySchema) { self.unknown.removeAll { schema.parsed.hasField(at: $0.names) } }
 
     mutating func acceptAll() { self.unknown = [] }
 

@@ -62,12 +62,6 @@ package enum AnySchema: Sendable {
         }
     }
 
-    package func fields(of message: MessagePath) -> [SchemaField] { self.parsed.fields(of: message) }
-
-    package func hasField(at path: [String]) -> Bool { self.parsed.hasField(at: path) }
-
-    package func example(of message: MessagePath) -> ExactJSON { self.parsed.example(of: message) }
-
     /// Writes the record of a frame as JSON. After an error, `writer` has an incomplete value.
     package func decode(_ frame: SchemaFrame, style: RecordStyle = .standard, into writer: inout JSONWriter)
         throws(SchemaError)

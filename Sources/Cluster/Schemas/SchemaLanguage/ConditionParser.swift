@@ -154,7 +154,5 @@ struct ConditionParser {
 
 extension UInt8 {
     /// Whether a name without quotes may have this byte.
-    var isOfFieldName: Bool {
-        (self | 0x20) &- 0x61 < 26 || self &- 0x30 < 10 || self >= 0x80 || "_-".utf8.contains(self)
-    }
+    var isOfFieldName: Bool { self.isLetter || self.isDigit || self >= 0x80 || self == UInt8(ascii: "-") }
 }

@@ -69,6 +69,17 @@ package enum ExactJSON: Hashable, Sendable {
     /// Nil for a number with a fraction or an exponent, or beyond 64 bits.
     package var integer: Int64? { if case .number(let digits) = self { Int64(digits) } else { nil } }
 
+    /// Nil for a number beyond the range of the type.
+    func number<Number: FloatingPoint & LosslessStringConvertible>(as _: Number.Type) -> Number? {
+        switch self {
+        case .number(let digits): Number(digits).flatMap { $0.isFinite ? $0 : nil }
+        case .text("NaN"): Number.nan
+        case .text("Infinity"): Number.infinity
+        case .text("-Infinity"): -Number.infinity
+        default: nil
+        }
+    }
+
     /// The same value with the members of all objects in ascending order.
     package var sorted: ExactJSON {
         switch self {
@@ -104,6 +115,14 @@ package enum ExactJSON: Hashable, Sendable {
             }
             writer.endObject()
         }
+    }
+}
+
+extension JSONWriter {
+    /// Writes what `ExactJSON.number(as:)` reads: a value that is not finite is a string.
+    mutating func floatingPoint(_ number: some FloatingPoint & CustomStringConvertible) {
+        guard !number.isFinite else { return self.raw(number.description.utf8) }
+        self.string(number.isNaN ? "NaN" : number < 0 ? "-Infinity" : "Infinity")
     }
 }
 

@@ -2,7 +2,7 @@ import Configuration
 import Core
 
 /// The JSON text of a schema as an editor saves it. Lines are counted only for a refusal, by reading the text again.
-package struct JSONSource {
+struct JSONSource {
     /// Without a byte order mark. Comments are replaced by spaces, but keep their line ends.
     private var bytes: [UInt8]
 
@@ -19,13 +19,13 @@ package struct JSONSource {
     }
 
     /// - Parameter allowsComments: whether the two kinds of comments of Java may stand wherever space may.
-    package init(_ text: String, allowsComments: Bool) {
+    init(_ text: String, allowsComments: Bool) {
         self.bytes = FileText.withoutMarks(text.utf8)
         if allowsComments { self.blankComments() }
     }
 
     /// - Throws: `invalidSchema` with the line, or `tooLarge`.
-    package func parse() throws(SchemaError) -> ExactJSON {
+    func parse() throws(SchemaError) -> ExactJSON {
         do {
             return try ExactJSON(self.bytes, else: .invalidSchema)
         } catch {
@@ -37,7 +37,7 @@ package struct JSONSource {
     /// The line in which a value begins, from 1.
     ///
     /// - Parameter path: the names of the members and the indexes of the elements that lead to the value.
-    package func line(of path: [String]) -> Int { self.line(at: self.firstStop(seeking: path[...])?.position ?? 0) }
+    func line(of path: [String]) -> Int { self.line(at: self.firstStop(seeking: path[...])?.position ?? 0) }
 
     /// A line ends with LF, CR or both.
     private func line(at position: Int) -> Int {

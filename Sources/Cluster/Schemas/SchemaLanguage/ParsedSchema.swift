@@ -53,8 +53,6 @@ extension ParsedSchema {
     }
 
     package func readablePath(_ path: [String], in message: MessagePath) -> [String] { path }
-
-    package func warnings(after older: Self) -> [String] { [] }
 }
 
 /// Which JSON a payload is decoded to.

@@ -43,6 +43,27 @@ package enum SchemaLimits {
     package static let fieldsMax = 1000
     /// The most reasons that one check returns.
     package static let conflictsMax = 20
+
+    static func check(text: String) throws(SchemaError) {
+        guard text.utf8.count > Self.textBytesMax else { return }
+        throw SchemaError(.tooLarge, "the schema has more than \(Self.textBytesMax) bytes")
+    }
+
+    static func check(referenceCount: Int) throws(SchemaError) {
+        guard referenceCount > Self.referencesMax else { return }
+        throw SchemaError(.tooLarge, "the schema has more than \(Self.referencesMax) references")
+    }
+
+    static func checkRecord(size: Int) throws(SchemaError) {
+        guard size > Self.outputBytesMax else { return }
+        throw SchemaError(.tooLarge, "the record has more than \(Self.outputBytesMax) bytes")
+    }
+
+    /// - Parameter depth: the number of values around a value that has parts.
+    static func checkRecord(depth: Int) throws(SchemaError) {
+        guard depth >= Self.depthMax else { return }
+        throw SchemaError(.tooLarge, "the record is nested more than \(Self.depthMax) levels deep")
+    }
 }
 
 /// Counts steps or values, so that a small input cannot cause much work.

@@ -31,7 +31,7 @@ package struct ValueType: Sendable {
         case map
 
         /// Nil if no column holds such a decimal. Without a precision, it gets the highest that a column has.
-        package init?(precision: Int?, scale: Int) {
+        init?(precision: Int?, scale: Int) {
             let precision = precision ?? 38
             guard (1...38).contains(precision), (0...precision).contains(scale) else { return nil }
             self = .decimal(precision: precision, scale: scale)
@@ -58,7 +58,7 @@ package struct ValueType: Sendable {
         }
     }
 
-    package init(_ kind: Kind, members: [Member] = []) {
+    init(_ kind: Kind, members: [Member] = []) {
         self.kind = kind
         self.members = members
     }

@@ -20,8 +20,9 @@ struct SchemaOutline: Sendable {
         let recordName = schema.parsed.recordName(of: message)
         self.document = document
         self.recordName = recordName
-        self.fields = schema.fields(of: message)
-        self.example = schema.format == .protobuf && recordName == nil ? nil : schema.example(of: message).compact
+        self.fields = schema.parsed.fields(of: message)
+        self.example =
+            schema.format == .protobuf && recordName == nil ? nil : schema.parsed.example(of: message).compact
     }
 
     private static let field = Output<SchemaField>.object("SchemaField") { o in

@@ -4,10 +4,10 @@ final class Document: Sendable {
     let nodes: [Node]
     /// The node for each entry of `index` that was parsed as a schema.
     let nodesByEntry: [Int: Int]
-    /// Whether a node of this document, or of a document that it refers to, has a `ConnectType`.
+    /// Whether a node of this document, or of a document that it refers to, has a `LogicalType`.
     let hasConnectTypes: Bool
     /// For each node.
-    fileprivate let connectTypes: [ConnectType?]
+    fileprivate let connectTypes: [LogicalType?]
     private let rootNode: Int
 
     /// Every document begins with the nodes for `true` and `false`.
@@ -19,7 +19,7 @@ final class Document: Sendable {
         self.nodes = nodes
         self.nodesByEntry = nodesByEntry
         self.rootNode = rootNode
-        let types = nodes.map { ConnectType(of: $0.json) }
+        let types = nodes.map { LogicalType(titleOf: $0.json) }
         let importsTypes = nodes.contains { node in node.references.contains { $0.document?.hasConnectTypes == true } }
         self.connectTypes = types
         self.hasConnectTypes = importsTypes || types.contains { $0 != nil }
@@ -43,7 +43,7 @@ struct Subschema: Hashable {
 
     var json: ExactJSON { self.document.nodes[self.index].json }
 
-    var connectType: ConnectType? { self.document.connectTypes[self.index] }
+    var connectType: LogicalType? { self.document.connectTypes[self.index] }
 
     var isFalse: Bool { self.index == Document.falseNode }
 

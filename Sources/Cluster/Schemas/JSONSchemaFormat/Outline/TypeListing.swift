@@ -56,7 +56,9 @@ struct TypeListing {
     }
 
     private mutating func valueType(of parts: [Subschema]) -> ValueType {
-        if let connect = parts.compactMap(\.connectType).first { return ValueType(connect.valueKind) }
+        if let connect = parts.compactMap(\.connectType).first {
+            return ValueType(connect.valueKind(precision: nil) ?? .json)
+        }
         switch parts.reduce(Types.all, { $0.intersection($1.allowedTypes) }).subtracting(.null) {
         case Types.boolean: return ValueType(.boolean)
         case Types.integer: return ValueType(.long)
@@ -106,18 +108,5 @@ extension Subschema {
         if plain.constant != nil, self.json["const"]?.string != nil { return .string }
         guard plain.enumeration != nil, let values = self.json["enum"]?.elements else { return .all }
         return values.allSatisfy({ $0.string != nil || $0 == ExactJSON.null }) ? .string : .all
-    }
-}
-
-extension ConnectType {
-    fileprivate var valueKind: ValueType.Kind {
-        switch self {
-        case .decimal(let scale): ValueType.Kind(precision: nil, scale: scale) ?? .json
-        case .variableScaleDecimal: .text
-        case .date: .date
-        case .time(let unit): .time(unit)
-        case .instant(let unit): .instant(unit)
-        case .localInstant(let unit): .localInstant(unit)
-        }
     }
 }

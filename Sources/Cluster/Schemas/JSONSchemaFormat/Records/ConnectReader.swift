@@ -1,6 +1,6 @@
 import Core
 
-/// Follows a record and its schema together, to show and to compare the values that have a `ConnectType`.
+/// Follows a record and its schema together, to show and to compare the values that have a `LogicalType`.
 ///
 /// The JSON must come from `Payload.compact`, which checks its size and its depth. Records are not validated, so a value that
 /// does not fit its schema stays as it is.
@@ -52,7 +52,7 @@ struct ConnectReader {
         } else {
             writer.raw(try reader.raw())
         }
-        do { try Payload.checkSize(writer.bytes.count) } catch { throw Failure(error) }
+        do { try SchemaLimits.checkRecord(size: writer.bytes.count) } catch { throw Failure(error) }
     }
 
     /// - Parameter test: has an empty path.

@@ -15,15 +15,9 @@ enum Payload {
         func inside(member name: String) -> Failure { self }
     }
 
-    static func checkSize(_ count: Int) throws(SchemaError) {
-        guard count <= SchemaLimits.outputBytesMax else {
-            throw SchemaError(.tooLarge, "the record has more than \(SchemaLimits.outputBytesMax) bytes")
-        }
-    }
-
     /// Builds no tree, so a large record needs little memory.
     static func copy(_ payload: ByteSlice, into writer: inout JSONWriter) throws(SchemaError) {
-        try Self.checkSize(payload.count)
+        try SchemaLimits.checkRecord(size: payload.count)
         var reader = JSONReader<Failure>(payload.array, dialect: .deep)
         var budget = Budget.values
         let start = writer.bytes.count
@@ -34,7 +28,7 @@ enum Payload {
             throw error.error
         }
         // An escape such as `\t` grows when it is written.
-        try Self.checkSize(writer.bytes.count - start)
+        try SchemaLimits.checkRecord(size: writer.bytes.count - start)
     }
 
     /// The JSON of a payload without its space.
@@ -49,15 +43,13 @@ enum Payload {
         try Self.check(value, depth: 0, &budget)
         var writer = JSONWriter()
         value.write(to: &writer)
-        try Self.checkSize(writer.bytes.count)
+        try SchemaLimits.checkRecord(size: writer.bytes.count)
         return writer.bytes
     }
 
     private static func count(depth: Int, hasParts: Bool, _ budget: inout Budget) throws(SchemaError) {
         try budget.spend()
-        guard !hasParts || depth < SchemaLimits.depthMax else {
-            throw SchemaError(.tooLarge, "the record is nested more than \(SchemaLimits.depthMax) levels deep")
-        }
+        if hasParts { try SchemaLimits.checkRecord(depth: depth) }
     }
 
     private static func check(_ value: ExactJSON, depth: Int, _ budget: inout Budget) throws(SchemaError) {

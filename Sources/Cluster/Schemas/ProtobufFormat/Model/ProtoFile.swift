@@ -191,27 +191,4 @@ extension String {
 
     /// The full name of a member of this scope.
     func qualifying(_ name: String) -> String { self.isEmpty ? name : "\(self).\(name)" }
-
-    /// The parts between the dots, with empty ones.
-    var nameParts: [String] {
-        self.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-            .map { String(decoding: $0, as: UTF8.self) }
-    }
-
-    var isIdentifier: Bool { self.utf8.first?.isLetter == true && self.utf8.allSatisfy { $0.isLetter || $0.isDigit } }
-}
-
-extension UInt8 {
-    var isDigit: Bool { self &- 0x30 < 10 }
-
-    var isLowercase: Bool { self &- 0x61 < 26 }
-
-    var isUppercase: Bool { self &- 0x41 < 26 }
-
-    /// The grammar counts the underscore as a letter.
-    var isLetter: Bool { self.isLowercase || self.isUppercase || self == 0x5F }
-
-    var isLineEnd: Bool { self == 0x0A || self == 0x0D }
-
-    var isSpace: Bool { self == 0x20 || self &- 0x09 < 5 }
 }

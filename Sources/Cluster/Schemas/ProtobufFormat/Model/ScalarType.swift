@@ -1,4 +1,4 @@
-import Wire
+package import Wire
 
 /// The types that have a keyword. The raw values are those of `FieldDescriptorProto.Type`.
 enum ScalarType: Int, CaseIterable, Sendable {
@@ -73,7 +73,7 @@ extension ProtobufField.Value {
     }
 
     /// Empty for a number.
-    var content: ByteSlice {
+    package var content: ByteSlice {
         switch self {
         case .bytes(let content), .group(let content): content
         case .varint, .fixed32, .fixed64: .empty

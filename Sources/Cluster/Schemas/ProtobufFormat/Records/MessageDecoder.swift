@@ -43,9 +43,7 @@ struct MessageDecoder {
     private mutating func message(
         _ parts: [Value], as type: MessageType, typeURL: String? = nil, _ writer: inout JSONWriter
     ) throws(SchemaError) {
-        guard self.depth < SchemaLimits.depthMax else {
-            throw SchemaError(.tooLarge, "the record is nested more than \(SchemaLimits.depthMax) levels deep")
-        }
+        try SchemaLimits.checkRecord(depth: self.depth)
         self.depth += 1
         defer { self.depth -= 1 }
         let slots = try self.pool.slots(of: parts, as: type, &self.budget)
@@ -142,8 +140,8 @@ struct MessageDecoder {
         case .string: writer.string(try Self.text(value, of: field))
         case .bytes: Self.base64(value, &writer)
         case .bool: writer.boolean(value.bits != 0)
-        case .double: Self.number(value.double, &writer)
-        case .float: Self.number(value.float, &writer)
+        case .double: writer.floatingPoint(value.double)
+        case .float: writer.floatingPoint(value.float)
         case .int64, .uint64, .sint64, .fixed64, .sfixed64: writer.string(String(scalar.integer(of: value)))
         case .int32, .uint32, .sint32, .fixed32, .sfixed32:
             let number = Int(scalar.integer(of: value))
@@ -168,14 +166,6 @@ struct MessageDecoder {
 
     private static func base64(_ value: Value, _ writer: inout JSONWriter) {
         Base64.encode(value.content.array).withUnsafeBytes { writer.string(utf8: $0) }
-    }
-
-    private static func number(_ value: some FloatingPoint & CustomStringConvertible, _ writer: inout JSONWriter) {
-        if value.isFinite {
-            writer.raw(value.description.utf8)
-        } else {
-            writer.string(value.isNaN ? "NaN" : value.sign == .minus ? "-Infinity" : "Infinity")
-        }
     }
 
     // MARK: - Well-known types

@@ -67,9 +67,6 @@ package final class ProtobufLayout {
         }
     }
 
-    /// The bytes of a string, a message or a group. Empty for a number.
-    package static func content(of value: ProtobufField.Value) -> ByteSlice { value.content }
-
     /// Writes the occurrences of a member as readable JSON. Returns false if that leaves out unknown fields.
     package func write(_ values: [ProtobufField.Value], of member: ValueType.Member, into writer: inout JSONWriter)
         throws(SchemaError) -> Bool

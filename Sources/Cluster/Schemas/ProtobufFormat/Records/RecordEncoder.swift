@@ -19,9 +19,7 @@ struct RecordEncoder {
     init(pool: TypePool) { self.pool = pool }
 
     mutating func message(_ value: ExactJSON, as type: MessageType) throws(SchemaError) -> [UInt8] {
-        guard self.depth < SchemaLimits.depthMax else {
-            throw SchemaError(.tooLarge, "the record is nested more than \(SchemaLimits.depthMax) levels deep")
-        }
+        try SchemaLimits.checkRecord(depth: self.depth)
         self.depth += 1
         defer { self.depth -= 1 }
         var writer = ProtobufWriter()

@@ -8,8 +8,8 @@ extension ScalarType {
         case .string: json.string.map { .bytes(ByteSlice(Array($0.utf8))) }
         case .bytes: json.string.flatMap(Self.base64).map { .bytes(ByteSlice($0)) }
         case .bool: if case .boolean(let flag) = json { .varint(flag ? 1 : 0) } else { nil }
-        case .double: json.floatingPoint(Double.self).map { .fixed64($0.bitPattern) }
-        case .float: json.floatingPoint(Float.self).map { .fixed32($0.bitPattern) }
+        case .double: json.unquoted.number(as: Double.self).map { .fixed64($0.bitPattern) }
+        case .float: json.unquoted.number(as: Float.self).map { .fixed32($0.bitPattern) }
         default: json.wholeNumber.flatMap(self.value(of:))
         }
     }
@@ -29,15 +29,8 @@ extension ExactJSON {
         return self.string.flatMap { $0.utf8.allSatisfy { $0.isDigit || "+-.eE".utf8.contains($0) } ? $0 : nil }
     }
 
-    /// Nil for a finite number that is too large for the type.
-    fileprivate func floatingPoint<Number: FloatingPoint & LosslessStringConvertible>(_: Number.Type) -> Number? {
-        switch self.string.flatMap({ $0.isASCII ? $0 : nil }) {
-        case "NaN": Number.nan
-        case "Infinity": Number.infinity
-        case "-Infinity": -Number.infinity
-        default: self.numeral.flatMap { Number($0) }.flatMap { $0.isFinite ? $0 : nil }
-        }
-    }
+    /// A number may be in quotes.
+    fileprivate var unquoted: ExactJSON { self.numeral.map(ExactJSON.number) ?? self }
 
     /// An integer in any notation, such as `1.5e3`. It is computed from the digits, because a Double would round.
     var wholeNumber: Int128? {

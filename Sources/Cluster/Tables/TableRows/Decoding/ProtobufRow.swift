@@ -32,7 +32,7 @@ struct ProtobufRow {
         case .unsignedLong: try step.column?.setDecimal(rule.integer(of: last))
         case .float: step.set(float: Float(bitPattern: UInt32(truncatingIfNeeded: rule.integer(of: last))))
         case .double: step.set(double: Double(bitPattern: UInt64(truncatingIfNeeded: rule.integer(of: last))))
-        case .string, .bytes: try ProtobufLayout.content(of: last).withUnsafeBytes { try step.set(bytes: $0) }
+        case .string, .bytes: try last.content.withUnsafeBytes { try step.set(bytes: $0) }
         case .enumeration: try step.set(text: rule.symbol(of: last), &tally)
         case .record, .optional, .instant: try self.message(values, step, &tally)
         case .map: try self.map(values, step, &tally)
@@ -97,7 +97,7 @@ struct ProtobufRow {
         let rules = self.layout.rules
         var chosen: [String: Step] = [:]
         for part in parts {
-            var reader = ProtobufReader(ProtobufLayout.content(of: part))
+            var reader = ProtobufReader(part.content)
             while let next = try reader.next() {
                 try self.budget.spend()
                 guard let field = Self.field(next.number, among: step.children),

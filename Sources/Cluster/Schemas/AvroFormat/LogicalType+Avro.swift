@@ -1,50 +1,41 @@
 import Core
 
-/// What the numbers or bytes of a type stand for. A type that is text already, such as a UUID in a string, has none.
-///
-/// Source: Avro 1.12 specification, "Logical Types"; the names that Kafka Connect and Debezium put into `connect.name`.
-enum LogicalType: Equatable, Sendable {
-    case decimal(scale: Int)
-    /// Bytes that hold the unscaled bytes and then the scale.
-    case bigDecimal
-    /// Debezium's record of the scale and the unscaled bytes.
-    case variableScaleDecimal
-    case date
-    case time(LogicalValue.Unit)
-    case instant(LogicalValue.Unit)
-    case localInstant(LogicalValue.Unit)
-    case uuid
+// Source: Avro 1.12 specification, "Logical Types". Kafka Connect and Debezium put their names into `connect.name`.
 
+extension LogicalType {
     /// Nil for an unknown name, and for a name that does not fit the kind of the type.
     init?(of type: AvroType, in types: [AvroType]) {
-        guard let name = type.logicalName ?? type.name?.full.text, name.utf8.allSatisfy({ $0 < 0x80 }) else {
-            return nil
-        }
+        guard let name = type.logicalName ?? type.name?.full.text, name.isASCII else { return nil }
         switch (type.kind, name) {
-        case (.bytes, "decimal"), (.bytes, "org.apache.kafka.connect.data.Decimal"), (.fixed, "decimal"):
+        case (.bytes, "decimal"), (.bytes, Self.connectDecimalName), (.fixed, "decimal"):
             guard type.logicalName != nil, let scale = Self.scale(of: type) else { return nil }
             self = .decimal(scale: scale)
         case (.bytes, "big-decimal"): self = .bigDecimal
-        case (.record, "io.debezium.data.VariableScaleDecimal"):
-            guard type.fields.map({ types[$0.type].kind }) == [.int, .bytes] else { return nil }
-            self = .variableScaleDecimal
         case (.fixed, "uuid") where type.size == 16 && type.logicalName != nil: self = .uuid
-        case (.int, "date"), (.int, "org.apache.kafka.connect.data.Date"), (.int, "io.debezium.time.Date"): self = .date
-        case (.int, "time-millis"), (.int, "org.apache.kafka.connect.data.Time"), (.int, "io.debezium.time.Time"):
-            self = .time(.milliseconds)
-        case (.long, "time-micros"), (.long, "io.debezium.time.MicroTime"): self = .time(.microseconds)
-        case (.long, "io.debezium.time.NanoTime"): self = .time(.nanoseconds)
-        case (.long, "timestamp-millis"), (.long, "org.apache.kafka.connect.data.Timestamp"):
-            self = .instant(.milliseconds)
+        case (.int, "date"): self = .date
+        case (.int, "time-millis"): self = .time(.milliseconds)
+        case (.long, "time-micros"): self = .time(.microseconds)
+        case (.long, "timestamp-millis"): self = .instant(.milliseconds)
         case (.long, "timestamp-micros"): self = .instant(.microseconds)
         case (.long, "timestamp-nanos"): self = .instant(.nanoseconds)
-        case (.long, "local-timestamp-millis"), (.long, "io.debezium.time.Timestamp"):
-            self = .localInstant(.milliseconds)
-        case (.long, "local-timestamp-micros"), (.long, "io.debezium.time.MicroTimestamp"):
-            self = .localInstant(.microseconds)
-        case (.long, "local-timestamp-nanos"), (.long, "io.debezium.time.NanoTimestamp"):
-            self = .localInstant(.nanoseconds)
-        default: return nil
+        case (.long, "local-timestamp-millis"): self = .localInstant(.milliseconds)
+        case (.long, "local-timestamp-micros"): self = .localInstant(.microseconds)
+        case (.long, "local-timestamp-nanos"): self = .localInstant(.nanoseconds)
+        default:
+            guard let connect = LogicalType(connectName: name), connect.isStored(as: type, in: types) else {
+                return nil
+            }
+            self = connect
+        }
+    }
+
+    /// Whether Connect's converter writes this logical type as such a type.
+    private func isStored(as type: AvroType, in types: [AvroType]) -> Bool {
+        switch self {
+        case .variableScaleDecimal: type.kind == .record && type.fields.map { types[$0.type].kind } == [.int, .bytes]
+        case .date, .time(.milliseconds): type.kind == .int
+        case .time, .instant, .localInstant: type.kind == .long
+        case .decimal, .bigDecimal, .uuid: false
         }
     }
 
@@ -72,14 +63,6 @@ enum LogicalType: Equatable, Sendable {
         var reader = PayloadReader(bytes)
         let unscaled = try reader.sizedBytes()
         return .decimal(unscaled, scale: Int(try reader.int()))
-    }
-
-    /// Whether both count in the same scale and unit. A time zone does not change the count.
-    func countsLike(_ other: LogicalType) -> Bool {
-        switch (self, other) {
-        case (.instant(let own), .localInstant(let unit)), (.localInstant(let own), .instant(let unit)): own == unit
-        default: self == other
-        }
     }
 
     /// Connect writes the scale as text.
