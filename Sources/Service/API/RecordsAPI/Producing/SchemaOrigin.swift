@@ -18,19 +18,3 @@ final class SchemaOrigin: Sendable {
         self.version = number ?? latest.number
     }
 }
-
-extension SchemaChoice {
-    /// Whether the subject is named after the record of the schema.
-    var usesRecordName: Bool { self.strategy == .recordName || self.strategy == .topicRecordName }
-
-    /// The subject that the strategy chooses. Nil if the strategy needs a record name, and the schema has none.
-    func chosenSubject(usually usual: Subject, topic: String, recordName: String?) -> Subject? {
-        guard self.usesRecordName else { return usual }
-        return recordName.map { Subject(self.strategy == .recordName ? $0 : "\(topic)-\($0)") }
-    }
-
-    /// The bytes to claim for the origin in a receipt.
-    func originSize(topic: String) -> Int {
-        50 + (self.usesRecordName ? Subject.bytesMax : (self.subject?.text ?? topic).utf8.count)
-    }
-}
