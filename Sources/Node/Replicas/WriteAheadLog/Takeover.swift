@@ -200,7 +200,8 @@ final class TakeoverGroup: @unchecked Sendable {
         let damage = isTailWhole ? nil : tail?.loss(topic: topic)
         let shown =
             lacking.first.map { $0.cache.describe(missing: $0.missing) }
-            ?? self.inquiry.owners?.loss(of: id, after: takeover.manifest, log: log, store: self.tier.storeID)
+            ?? self.inquiry.owners?.loss(
+                of: id, topic: topic, after: takeover.manifest, log: log, store: self.tier.storeID)
         guard let loss = damage?.description ?? shown else {
             return self.finish(takeover, reportingUnmarkedLogsBeyond: log.endOffset)
         }

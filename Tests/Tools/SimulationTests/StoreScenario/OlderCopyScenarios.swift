@@ -242,6 +242,8 @@ struct OlderCopyScenarios {
             try s.wait(until: "broker 2 reports it") {
                 s.node(2).node?.storeProblem?.contains("records 10 to 39, which broker 1 has served") == true
             }
+            let command = "'apus reassign execute --additional --topic events:0 --replicas 1'"
+            #expect(s.node(2).node?.storeProblem?.contains(command) == true)
             try s.release(reading)
             try s.heal()
             try s.wait(until: "broker 1 serves") { s.node(1).node?.replicas.isEmpty == true }

@@ -88,8 +88,8 @@ package enum Disagreement: Error, Equatable {
             "\(cause). Copy the missing objects back into the store, or set "
                 + "unclean.leader.election.enable=true on the topic to give up the records from there on"
         case .onlyInCache(let cause):
-            "\(cause). If the partition has no newer records, "
-                + "move it to this broker, which uploads them. Otherwise save them with 'apus dump-log', and move that "
+            "\(cause). If the partition has no newer records, move it with 'apus reassign execute' "
+                + "to this broker, which uploads them. Otherwise save them with 'apus dump-log', and move that "
                 + "directory out of log.dirs"
         case .rolledBack(let store):
             "the store \(store) has lost its newest objects while this broker ran, so a failover could "

@@ -166,10 +166,13 @@ package struct FormerOwners: Sendable {
     }
 
     /// Says which records another broker has served with this store that the log of a takeover lacks; nil if there are none.
-    package func loss(of id: TopicIDPartition, after manifest: Manifest?, log: LocalLog, store: KafkaUUID) -> String? {
+    package func loss(
+        of id: TopicIDPartition, topic: String, after manifest: Manifest?, log: LocalLog, store: KafkaUUID
+    ) -> String? {
         guard let claim = self.claim(of: id, after: manifest), claim.broker != self.localID, claim.store == store
         else { return nil }
-        let remedy = "If its disk still has them, start it and move the partition to it"
+        let move = "apus reassign execute --additional --topic \(topic):\(id.partition) --replicas \(claim.broker)"
+        let remedy = "If its disk still has them, start it and run '\(move)'"
         if let missing = claim.log.missing(from: log.epochs, endOffset: log.endOffset) {
             return
                 "the object store lacks the acknowledged records \(missing.lowerBound) to \(missing.upperBound - 1), "
