@@ -180,44 +180,25 @@ final class TranslationRound: @unchecked Sendable {
             self.hasMore = true
             return try self.finish()
         }
-        let offset: Offset = cursor.unverified?.offset ?? cursor.offset
+        let offset: Offset = cursor.offset
         LogChunk.Read(replica, from: offset, in: cursor.leaderEpoch, self.job.services).start { outcome in
             self.job.run {
                 switch outcome {
                 case .chunk(let chunk):
                     self.readBytes += chunk.bytes.count
-                    if cursor.unverified == nil {
-                        try self.take(chunk, from: offset)
-                    } else {
-                        try self.verify(chunk)
-                    }
-                case .refused(let code):
-                    let isDamage: Bool = code == ErrorCode.corruptMessage || code == ErrorCode.kafkaStorageError
-                    guard isDamage, cursor.unverified != nil else {
-                        return try self.leavePartition("\(self.place) cannot be read: \(code)")
-                    }
-                    // The table needs no rows from this batch, and the damage may last. So it counts as missing.
-                    try self.verify(LogChunk(bytes: ByteSlice.empty, aborted: AbortedRecords([])))
+                    try self.take(chunk, from: offset)
+                case .refused(let code): try self.leavePartition("\(self.place) cannot be read: \(code)")
                 case .timedOut:
-                    var cause = "the disk or the object store does not deliver \(self.place)"
-                    if cursor.unverified != nil {
-                        cause += "; if that batch is lost for good, delete the records before \(offset + 1)"
-                    }
-                    self.cause = cause
+                    self.cause = "the disk or the object store does not deliver \(self.place)"
                     try self.finish()
                 }
             }
         }
     }
 
-    private func verify(_ chunk: LogChunk) throws {
-        if self.rows.verify(chunk, at: self.index) { return try self.read() }
-        try self.leavePartition("partition \(self.rows.cursors[self.index].partition) is not ready on its leader")
-    }
-
     private var place: String {
         let cursor = self.rows.cursors[self.index]
-        return "offset \(cursor.unverified?.offset ?? cursor.offset) of partition \(cursor.partition)"
+        return "offset \(cursor.offset) of partition \(cursor.partition)"
     }
 
     private func leavePartition(_ cause: String?) throws {
@@ -334,7 +315,7 @@ final class TranslationRound: @unchecked Sendable {
             }
             for range in proposal.ranges where range.doubtedCount > 0 {
                 self.job.services.tier.services.log.warn(
-                    "a table may differ from its topic: the log lacks the batch that would rule out a rival recovery",
+                    "a table may differ from its topic: a second recovery or restore may have brought other records",
                     [
                         "partition": LogValue(TopicPartition(topic: self.job.table.name, partition: range.partition)),
                         "position": LogValue(range.start?.offset ?? Offset.unknown),
