@@ -1,5 +1,6 @@
 import Core
 import Log
+import Metadata
 import Tables
 import TestSupport
 import Testing

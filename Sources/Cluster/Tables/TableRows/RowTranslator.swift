@@ -1,4 +1,5 @@
 package import Core
+package import Metadata
 package import Schemas
 package import Wire
 
@@ -30,7 +31,7 @@ package final class RowTranslator {
     private let hasOnePartition: Bool
     /// Nil unless the table is keyed.
     private let placeholder: UnchangedValues.Placeholder?
-    private let values: Values
+    private let values: TableConfig.Values
     private let bytesMax: Int
     private let lookup: (SchemaFrame.Name?) -> SchemaLookup
     private let schemaHeader = ByteSlice(SchemaFrame.headerName(isKey: false))
@@ -51,8 +52,6 @@ package final class RowTranslator {
     private static let cachedWeightMax = 100_000
 
     package enum Mode: Sendable { case append, upsert, debezium }
-
-    package enum Values: Sendable { case registry, latest, bytes }
 
     /// The first record of a batch that has no row yet.
     package struct Stop: Hashable, Sendable {
@@ -93,7 +92,7 @@ package final class RowTranslator {
     ///   - placeholder: Debezium's `unavailable.value.placeholder`; nil for its default.
     ///   - lookup: gets nil for a value that names no schema. Its results are cached, except `pending`.
     package init(
-        columns: TableColumns, mode: Mode, values: Values, bytesMax: Int, hasOnePartition: Bool = false,
+        columns: TableColumns, mode: Mode, values: TableConfig.Values, bytesMax: Int, hasOnePartition: Bool = false,
         placeholder: String? = nil, lookup: @escaping (SchemaFrame.Name?) -> SchemaLookup
     ) throws(ParquetError) {
         let rows = try RowBuffer(fields: columns.fields)

@@ -16,7 +16,7 @@ final class OutputFiles {
     }
 
     private let table: KafkaUUID
-    private let generation: Int64
+    let generation: Int64
     private var random: SeededRandom
     private var open: [(partition: TablePartition, key: TableKey, writer: ParquetWriter)] = []
     private var finished: [Finished] = []

@@ -1,6 +1,5 @@
 import Core
 import Log
-import Schemas
 import Tables
 import Wire
 
@@ -8,15 +7,6 @@ import Wire
 ///
 /// After `flush`, the files have exactly the committed records that the cursors have passed.
 final class RoundRows {
-    enum Stop: Equatable {
-        /// The chunk has no more batches for this round.
-        case end
-        case full
-        case damaged
-        case needsSchema(SchemaFrame.Name?)
-        case needsColumns(RowShape)
-    }
-
     private(set) var cursors: [PartitionCursor]
     /// Empty unless the table is keyed.
     private(set) var changes: [PartitionIndex: KeyChanges] = [:]
@@ -80,7 +70,7 @@ final class RoundRows {
     }
 
     /// Reads the chunk from the cursor at `index` on. After a stop for a schema or for columns, pass the same chunk again.
-    func take(_ chunk: LogChunk, at index: Int) throws -> Stop {
+    func take(_ chunk: LogChunk, at index: Int) throws -> TranslationRound.Stop {
         guard !self.isFull else { return .full }
         self.cursors[index].noteCompaction(upTo: chunk.compactedEnd)
         var scanner = LogEntryScanner(chunk.bytes)
@@ -110,7 +100,7 @@ final class RoundRows {
     }
 
     /// Nil if the whole batch is done.
-    private func append(_ batch: RecordBatchView, at index: Int) throws -> Stop? {
+    private func append(_ batch: RecordBatchView, at index: Int) throws -> TranslationRound.Stop? {
         let (header, partition) = (batch.header, self.cursors[index].partition)
         var start = max(self.cursors[index].offset, header.baseOffset)
         while true {
@@ -137,7 +127,7 @@ final class RoundRows {
             }
             start = stop.offset
             switch stop.cause {
-            case .needsSchema(let name): return .needsSchema(name)
+            case .needsSchema: return .needsSchema
             case .needsColumns(let shape): return .needsColumns(shape)
             case .full:
                 try self.flush()

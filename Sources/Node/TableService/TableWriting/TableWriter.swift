@@ -20,7 +20,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
     private var random: SeededRandom
     private var led: [TopicID: TableJob.Table] = [:]
     private var jobs: [TopicID: TableJob] = [:]
-    private var schemaWaits: [TopicID: TranslationRound.SchemaWait] = [:]
+    private var memories: [TopicID: RoundDriver.Memory] = [:]
     /// The topics with a table; nil before the first metadata.
     private let names = Mutex<[String]?>(nil)
     private var timer: TimerID?
@@ -98,7 +98,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
         guard led != self.led else { return }
         for topic in Set(led.keys).union(self.led.keys).sorted() where led[topic] != self.led[topic] {
             self.jobs.removeValue(forKey: topic)?.cancel()
-            self.schemaWaits[topic] = nil
+            self.memories[topic] = nil
             if let table = led[topic] {
                 self.schedule.lead(topic, lag: table.config.lag, now: self.services.loop.now)
             } else {
@@ -134,9 +134,9 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
         switch kind {
         case .merge: FileMerge.start(job)
         case .round:
-            let wait = self.schemaWaits[topic] ?? TranslationRound.SchemaWait()
-            self.schemaWaits[topic] = wait
-            TranslationRound.start(job, schemaWait: wait)
+            let memory = self.memories[topic] ?? RoundDriver.Memory()
+            self.memories[topic] = memory
+            RoundDriver.start(job, memory: memory)
         }
     }
 

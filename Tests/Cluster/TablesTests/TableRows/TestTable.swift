@@ -1,4 +1,5 @@
 import Core
+import Metadata
 import Schemas
 import Tables
 import Testing
@@ -7,7 +8,7 @@ import Wire
 /// Plays the registry, the leader and the coordinator. Schemas and values have single quotes in place of double quotes.
 final class TestTable {
     var mode = RowTranslator.Mode.append
-    var values = RowTranslator.Values.registry
+    var values = TableConfig.Values.registry
     var hasOnePartition = false
     var placeholder: String?
     var unframed = SchemaLookup.bytes

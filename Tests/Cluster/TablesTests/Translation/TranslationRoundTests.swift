@@ -1,0 +1,121 @@
+import Core
+import Tables
+import Testing
+
+struct TranslationRoundTests {
+    /// A round over two partitions with ten records each, which has asked for its first chunk.
+    private struct Bench {
+        var round: TranslationRound
+        var cursors: [PartitionCursor]
+        let now: Instant
+
+        init(after former: Bench? = nil, seconds: Int64 = 0, hasRegistry: Bool = true) {
+            let log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(10), epochEnds: [:])
+            self.now = Instant(nanoseconds: seconds * 1_000_000_000)
+            self.round = TranslationRound(
+                topic: "orders", hasRegistry: hasRegistry, schemaWait: former?.round.schemaWait, now: self.now)
+            self.cursors = [
+                PartitionCursor(0, from: nil, to: 10, in: log), PartitionCursor(1, from: nil, to: 10, in: log),
+            ]
+            self.expect(.began, .read(index: 0))
+        }
+
+        mutating func expect(
+            _ event: TranslationRound.Event, _ expected: TranslationRound.Step,
+            at place: SourceLocation = #_sourceLocation
+        ) {
+            let step = self.round.step(after: event, cursors: self.cursors, now: self.now)
+            #expect(step == expected, sourceLocation: place)
+        }
+
+        /// The registry lacks the first schema of partition 0.
+        mutating func missSchema() {
+            self.expect(.translated(.needsSchema), .readRegistry)
+            self.expect(.registryRead, .translate(index: 0))
+            self.expect(.translated(.needsSchema), .read(index: 1))
+        }
+    }
+
+    @Test("a round reads each partition to its end, or to a gap, and then commits") func whole() {
+        var bench = Bench()
+        bench.expect(.chunkRead(byteCount: 70), .translate(index: 0))
+        bench.cursors[0].advance(to: 4, epoch: 1)
+        bench.expect(.translated(.end), .read(index: 0))
+        bench.expect(.chunkRead(byteCount: 30), .translate(index: 0))
+        bench.cursors[0].advance(to: 10, epoch: 1)
+        bench.expect(.translated(.end), .read(index: 1))
+        bench.expect(.chunkRead(byteCount: 0), .translate(index: 1))
+        bench.expect(.translated(.end), .commit)
+        #expect(bench.round.readBytes == 100)
+        #expect(bench.round.outcome == .done)
+    }
+
+    @Test("a problem of one partition does not stop the others") func problems() {
+        let cases: [(event: TranslationRound.Event, cause: String)] = [
+            (.readRefused(.corruptMessage), "offset 0 of partition 0 cannot be read"),
+            (.translated(.damaged), "the batch at offset 0 of partition 0 is damaged"),
+            (.columnsUnchanged, "the coordinator has added no columns for offset 0 of partition 0"),
+            (.translated(.needsSchema, awaitsLatest: true), "the subject orders-value"),
+        ]
+        for (event, cause) in cases {
+            var bench = Bench()
+            bench.expect(event, .read(index: 1))
+            bench.cursors[1].advance(to: 10, epoch: 1)
+            bench.expect(.translated(.end), .commit)
+            #expect(bench.round.cause?.hasPrefix(cause) == true)
+            #expect(bench.round.outcome == .failed)
+        }
+    }
+
+    @Test("a store or a registry that does not respond ends the round") func outages() {
+        for event in [TranslationRound.Event.readTimedOut, .registryAbsent("it has no leader")] {
+            var bench = Bench()
+            bench.expect(event, .commit)
+            #expect(bench.round.outcome == .failed)
+        }
+    }
+
+    @Test("a chunk is translated further when its schema and its columns are there") func resumes() {
+        var bench = Bench()
+        bench.expect(.translated(.needsSchema), .readRegistry)
+        bench.expect(.registryRead, .translate(index: 0))
+        bench.expect(.columnsAdded, .translate(index: 0))
+    }
+
+    @Test("a broker without a registry names the config") func noRegistry() {
+        var bench = Bench(hasRegistry: false)
+        bench.expect(.translated(.needsSchema), .read(index: 1))
+        #expect(bench.round.cause == "a leader of the topic lacks apus.schema.registry.enable=true")
+    }
+
+    @Test("a limit leaves records to the next round") func limits() {
+        var full = Bench()
+        full.expect(.translated(.full), .commit)
+        #expect(full.round.outcome == .more)
+        var long = Bench()
+        long.expect(.chunkRead(byteCount: 512 << 20), .translate(index: 0))
+        long.cursors[0].advance(to: 4, epoch: 1)
+        long.expect(.translated(.end), .commit)
+        #expect(long.round.outcome == .more)
+    }
+
+    @Test("records wait a minute for a mirror's schemas, and later records get a wait of their own") func schemaWait() {
+        var first = Bench()
+        first.missSchema()
+        #expect(first.round.cause == "the mirror has not copied the schema of offset 0 of partition 0 yet")
+        first.round.committed()
+        var early = Bench(after: first, seconds: 59)
+        #expect(early.round.endOffset(of: 0, stableOffset: 20) == 20)
+        early.missSchema()
+        early.round.committed()
+        var shortened = Bench(after: early, seconds: 60)
+        #expect(shortened.round.endOffset(of: 0, stableOffset: 20) == 10)
+        shortened.round.noteShortened()
+        shortened.round.committed()
+        var last = Bench(after: shortened, seconds: 61)
+        #expect(last.round.hasWaited)
+        last.round.committed()
+        #expect(last.round.outcome == .more)
+        #expect(last.round.schemaWait == nil)
+    }
+}
