@@ -1,7 +1,10 @@
+import Assembly
 import Client
 import Core
 import Metadata
 import Simulation
+import TableService
+import Tables
 import TestSupport
 import Testing
 
@@ -45,10 +48,30 @@ struct TableScenarios {
     }
 
     @Test("Brokers follow the successor of a coordinator that is cut off", .enabled(if: isThorough))
-    func succession() {
-        // Here the successor deletes a snapshot before a broker's poll to the former coordinator has timed out.
-        let outcome = SimulationRun(SeedPlan(seed: 240_174)).run()
-        #expect(outcome.violation == nil)
+    func succession() throws {
+        // The successor deletes files before a poll of the former coordinator times out, which takes five seconds.
+        let shape = Self.shape.with("broker.session.timeout.ms", "600").with("broker.heartbeat.interval.ms", "150")
+            .with("apus.table.delete.delay.ms", "1000")
+        // The workload never freezes the table of a compacted topic.
+        let topic = Self.topic("a", isKeyed: false, WorkloadTopic.compacted)
+        let commits = TopicPartition(topic: InternalTopic.tables, partition: 0)
+        let brokers: [NodeID] = [1, 2, 3]
+        try Scenario.run(shape) { s in
+            func generation(on broker: NodeID) -> Int64 {
+                s.node(broker).node?.tables?.summaries.values.first?.metadata.generation ?? -1
+            }
+            s.start { TableWorkload($0, topics: [topic]) }
+            try s.wait(until: "all brokers serve the table") { brokers.allSatisfy { generation(on: $0) >= 0 } }
+            try s.pass(.seconds(1))
+            let former = try s.leader(of: commits)
+            try s.inflict(.cutFromNodes(former))
+            try s.wait(until: "a successor is elected") {
+                s.committedMetadata.partition(commits).map { $0.hasLeader && $0.leader != former } == true
+            }
+            try s.pass(.milliseconds(3500))
+            for broker in brokers where broker != former { #expect(generation(on: broker) > generation(on: former)) }
+            try s.heal()
+        }
     }
 
     @Test("The files of a deleted topic go, and the next topic of its name gets a new table", .enabled(if: isThorough))
