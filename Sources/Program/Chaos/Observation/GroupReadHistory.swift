@@ -21,6 +21,8 @@ package struct GroupReadHistory: Sendable {
     private var received = 0
     private var skipped = 0
     private var readAgain = 0
+    /// Records that were read again, whether they were committed or not.
+    package private(set) var repeatedCount = 0
 
     package init(memberCount: Int, partitionCount: Int) {
         self.partitions = Array(repeating: Partition(), count: partitionCount)
@@ -29,6 +31,9 @@ package struct GroupReadHistory: Sendable {
 
     /// All partitions are assigned.
     package var isStable: Bool { self.assigned.reduce(0) { $0 + ($1 ?? 0) } == self.partitions.count }
+
+    /// All partitions are assigned, and no member is still to join.
+    package var hasAllMembers: Bool { self.isStable && !self.assigned.contains(nil) }
 
     package mutating func assigned(_ count: Int?, to member: Int, in generation: Int32?) {
         self.assigned[member] = count
@@ -55,6 +60,7 @@ package struct GroupReadHistory: Sendable {
         self.received += offsets.count
         self.skipped += Int(max(0, offsets.lowerBound - before.readEnd))
         self.readAgain += Int(max(0, min(offsets.upperBound, before.committedEnd) - offsets.lowerBound))
+        self.repeatedCount += Int(max(0, min(offsets.upperBound, before.readEnd) - offsets.lowerBound))
         self.partitions[place].readEnd = max(before.readEnd, offsets.upperBound)
         guard let last = before.lastRead else { return }
         self.longestPause = max(self.longestPause, now - last)

@@ -87,26 +87,6 @@ struct ResultAssembly {
         }
     }
 
-    private static let order: Set<AnomalyClass> = [
-        .nonmonotonicSend, .nonmonotonicPoll, .intNonmonotonicSend, .intNonmonotonicPoll,
-    ]
-    private static let loss: Set<AnomalyClass> = [.lostWrite, .unseen, .lossAfterUncleanElection]
-
-    private static func count(_ figure: Expectation.Figure, _ verdict: HistoryVerdict) -> Int {
-        func sum(_ kinds: Set<AnomalyClass>) -> Int {
-            verdict.counts.reduce(0) { $0 + (kinds.contains($1.kind) && !$1.isAllowed ? $1.count : 0) }
-        }
-        switch figure {
-        // One value may be missing before what was read, and at the end: it is lost once.
-        case .lost: return max(sum([.lostWrite]), sum([.unseen])) + sum([.lossAfterUncleanElection])
-        case .duplicated: return sum([.duplicate])
-        case .reordered: return sum(Self.order)
-        default:
-            return sum(
-                Set(AnomalyClass.allCases).subtracting(Self.order).subtracting(Self.loss).subtracting([.duplicate]))
-        }
-    }
-
     // MARK: What was expected
 
     private func outcome(
@@ -117,8 +97,10 @@ struct ResultAssembly {
         switch expectation.figure {
         case .lost where self.finalReader == nil:
             outcome.actual = "not everything could be read"
-        case .lost, .duplicated, .reordered, .otherAnomalies:
-            Self.judge(Self.count(expectation.figure, verdict), expectation.bound, &outcome)
+        case .lost: Self.judge(verdict.lostCount, expectation.bound, &outcome)
+        case .duplicated: Self.judge(verdict.duplicatedCount, expectation.bound, &outcome)
+        case .reordered: Self.judge(verdict.reorderedCount, expectation.bound, &outcome)
+        case .otherAnomalies: Self.judge(verdict.otherCount, expectation.bound, &outcome)
         case .clientErrors:
             Self.judge(result.workload.clientErrors, expectation.bound, &outcome)
         case .acknowledged:

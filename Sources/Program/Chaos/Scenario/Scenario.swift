@@ -163,6 +163,10 @@ package struct ProducerPlan: Equatable, Sendable {
     package var isIdempotent: Bool
     /// The delivery timeout of a batch.
     package var deliveryTimeout: Interval
+    /// Each producer stops after this many records.
+    var recordCountMax = Int.max
+    /// How often a producer appends the records that are due.
+    var pace = Interval.milliseconds(2)
 
     package init(
         count: Int, rate: Int, recordSize: Int, acknowledgement: Acknowledgement, isIdempotent: Bool,

@@ -11,6 +11,8 @@ final class RunRecord: Sendable {
         var acknowledgedBytes = 0
         var latencies: [Double] = []
         var pauses: PauseRecord
+        /// Of a fault that the caller of a `TopicWorkload` has injected.
+        var recovery: RecoveryWatch?
         var samples: [Sample] = []
         var view: ClusterView?
         /// The consumer group, if the workload has one, and the node that coordinates it.

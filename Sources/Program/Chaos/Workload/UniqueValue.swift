@@ -1,5 +1,13 @@
 import Core
 
+/// Another content of records than `UniqueValue`.
+package protocol ValueEncoding: Sendable {
+    func bytes(of value: WrittenValue) -> [UInt8]
+
+    /// Nil if `bytes(of:)` gives these bytes for no value.
+    func value(in bytes: UnsafeRawBufferPointer) -> WrittenValue?
+}
+
 /// The content of a record: the decimal digits of a number that is unique in the run, followed by dots.
 package enum UniqueValue {
     /// The number of digits of the largest number.
@@ -7,12 +15,9 @@ package enum UniqueValue {
 
     /// Fills `buffer`, which must have at least `sizeMin` bytes.
     package static func fill(_ buffer: UnsafeMutableRawBufferPointer, _ value: WrittenValue) {
-        var position = 0
-        for digit in String(value.rawValue).utf8 {
-            buffer[position] = digit
-            position += 1
-        }
-        for rest in position..<buffer.count { buffer[rest] = UInt8(ascii: ".") }
+        buffer.initializeMemory(as: UInt8.self, repeating: UInt8(ascii: "."))
+        var digits = String(value.rawValue)
+        digits.withUTF8 { buffer.copyMemory(from: UnsafeRawBufferPointer($0)) }
     }
 
     /// Parses the number at the start of `bytes`; nil if they have another format.

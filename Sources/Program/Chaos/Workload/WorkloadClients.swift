@@ -136,7 +136,8 @@ final class WorkloadClients {
     func prepare() {
         self.members = (0..<self.scenario.workload.groupMemberCount).map { place in
             WorkloadMember(
-                place: place, coordination: self.makeCluster(), fetching: self.makeCluster(), record: self.record)
+                place: place, group: WorkloadMember.group, coordination: self.makeCluster(),
+                fetching: self.makeCluster(), record: self.record)
         }
         for member in self.members { member.start() }
         self.shareMembers = (0..<self.scenario.workload.shareMemberCount).map { _ in

@@ -12,18 +12,21 @@ final class WorkloadConsumer: ConsumerHandler, @unchecked Sendable {
     private let loop: EventLoop
     let process: ProcessID
     private let isFinal: Bool
+    private let encoding: (any ValueEncoding)?
     private let scratch = CompressionScratch()
     private var consumer: Consumer?
     private var left: Set<TopicPartition>
     private var lastEnded = Instant(nanoseconds: 0)
     private var whenDone: (@Sendable (ClientError?) -> Void)?
 
-    init(cluster: ClusterClient, record: RunRecord, isFinal: Bool) {
+    /// - Parameter encoding: nil for `UniqueValue`.
+    init(cluster: ClusterClient, record: RunRecord, isFinal: Bool, encoding: (any ValueEncoding)? = nil) {
         self.record = record
         self.cluster = cluster
         self.loop = cluster.loop
         self.process = record.newProcess()
         self.isFinal = isFinal
+        self.encoding = encoding
         self.left = Set(record.partitions)
     }
 
@@ -65,7 +68,7 @@ final class WorkloadConsumer: ConsumerHandler, @unchecked Sendable {
             var records = try RecordIterator(batch.batch, scratch: self.scratch)
             while let next = try records.next() {
                 guard next.offset >= batch.firstOffset else { continue }
-                let value = next.value?.withUnsafeBytes { UniqueValue.read($0) }.flatMap(\.self)
+                let value = next.value?.withUnsafeBytes { self.value(in: $0) }.flatMap(\.self)
                 reads.append(.init(offset: next.offset, value: value ?? Self.unreadable))
             }
         } catch {
@@ -78,6 +81,11 @@ final class WorkloadConsumer: ConsumerHandler, @unchecked Sendable {
         self.record.change { contents in
             if isFinal { contents.totals.found += count } else { contents.totals.received += count }
         }
+    }
+
+    private func value(in bytes: UnsafeRawBufferPointer) -> WrittenValue? {
+        guard let encoding = self.encoding else { return UniqueValue.read(bytes) }
+        return encoding.value(in: bytes)
     }
 
     /// Represents a value that no producer wrote.

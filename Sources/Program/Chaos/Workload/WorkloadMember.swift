@@ -6,6 +6,8 @@ import Wire
 /// A member of the consumer group, which reads and commits during the whole run.
 final class WorkloadMember: GroupConsumerHandler, @unchecked Sendable {
     // Unchecked: the state is accessed on the loop.
+    /// Set when the member has left the group, or has failed.
+    let ended = OneShot<ClientError?>()
     private let place: Int
     private let record: RunRecord
     private let clusters: [ClusterClient]
@@ -15,19 +17,22 @@ final class WorkloadMember: GroupConsumerHandler, @unchecked Sendable {
     static let group = "chaos-readers"
 
     /// - Parameter place: the number of the member, from 0 on.
-    init(place: Int, coordination: ClusterClient, fetching: ClusterClient, record: RunRecord) {
+    init(place: Int, group: String, coordination: ClusterClient, fetching: ClusterClient, record: RunRecord) {
         self.place = place
         self.record = record
         self.clusters = [coordination, fetching]
         self.loop = fetching.loop
         var configuration = GroupConsumerConfiguration(
-            group: Self.group, topics: Set(record.written.map(\.topic)).sorted())
+            group: group, topics: Set(record.written.map(\.topic)).sorted())
         configuration.commitInterval = .milliseconds(500)
         configuration.heartbeatInterval = .milliseconds(500)
         self.consumer = GroupConsumer(configuration, coordination: coordination, fetching: fetching, handler: self)
     }
 
     func start() { self.loop.execute { self.consumer?.start() } }
+
+    /// Commits and leaves the group.
+    func leave() { self.loop.execute { self.consumer?.leave() } }
 
     /// Stops without leaving the group.
     func close() {
@@ -67,7 +72,10 @@ final class WorkloadMember: GroupConsumerHandler, @unchecked Sendable {
                     if let place = places[partition] { contents.group?.committed(offset.rawValue, of: place) }
                 }
             }
-        case .ended(let error): if let error { self.record.fail("a member of the group ended: \(error)") }
+        case .ended(let error):
+            self.record.change { $0.group?.assigned(nil, to: place, in: nil) }
+            if let error { self.record.fail("a member of the group ended: \(error)") }
+            self.ended.give(error)
         }
     }
 }

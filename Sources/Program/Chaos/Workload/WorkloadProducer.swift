@@ -19,6 +19,7 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
 
     private let plan: ProducerPlan
     private let isDurable: Bool
+    private let encoding: (any ValueEncoding)?
     private let rate: Double
     private let number: Int
     private let places: [Int]
@@ -36,7 +37,6 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
     /// When the oldest unfinished batch of each partition was created.
     private var oldest: [Int: Instant] = [:]
 
-    private static let pace = Interval.milliseconds(2)
     /// The maximum backlog after a pause, in seconds. A larger one would cause a load peak that is not part of the
     /// scenario.
     private static let lagMax = 0.25
@@ -45,11 +45,14 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
     ///   - number: unlike that of all other producers of the run.
     ///   - places: those of its partitions, which get their share of the plan's rate.
     ///   - isDurable: whether the cluster also keeps what it acknowledges with `acks=1`.
+    ///   - encoding: nil for `UniqueValue`.
     init(
-        _ plan: ProducerPlan, number: Int, places: [Int], isDurable: Bool, cluster: ClusterClient, record: RunRecord
+        _ plan: ProducerPlan, number: Int, places: [Int], isDurable: Bool, encoding: (any ValueEncoding)? = nil,
+        cluster: ClusterClient, record: RunRecord
     ) throws(ClientError) {
         self.plan = plan
         self.isDurable = isDurable
+        self.encoding = encoding
         self.rate = Double(plan.rate * places.count) / Double(plan.count * record.written.count)
         self.places = places
         self.number = number
@@ -115,17 +118,19 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
         let timestamp = WallClock.now()
         let keys = self.record.change { $0.schemaIDs }.mapValues(WorkloadSchemas.key)
         while self.appended < due, self.append(to: producer, timestamp, keys) {}
-        _ = self.loop.schedule(after: Self.pace) { [weak self] in self?.pump() }
+        _ = self.loop.schedule(after: self.plan.pace) { [weak self] in self?.pump() }
     }
 
     /// - Parameter keys: by topic. The records of other topics have none.
     private func append(to producer: Producer, _ timestamp: Timestamp, _ keys: [String: [UInt8]]) -> Bool {
+        guard self.count < self.plan.recordCountMax else { return false }
         let turn = Int(self.count) % self.lanes.count
         let value = WrittenValue(Int64(self.number) * 1_000_000_000_000 + self.count)
         let partition = self.lanes[turn].partition
         let key = keys[self.lanes[turn].topic] ?? []
+        if let encoding = self.encoding { self.value = encoding.bytes(of: value) }
         let isTaken = self.value.withUnsafeMutableBytes { buffer in
-            UniqueValue.fill(buffer, value)
+            if self.encoding == nil { UniqueValue.fill(buffer, value) }
             return key.withUnsafeBytes { key in
                 producer.append(
                     to: partition, timestamp: timestamp, key: key.isEmpty ? nil : key,
@@ -170,6 +175,7 @@ final class WorkloadProducer: ProducerHandler, @unchecked Sendable {
                 contents.totals.acknowledged += values.count
                 contents.acknowledgedBytes += values.count * recordSize
                 contents.pauses.acknowledged(place, began: delivery.began, now: delivery.ended)
+                contents.recovery?.succeeded(delivery.partition, began: delivery.began, now: delivery.ended)
                 contents.latencies.append((delivery.ended - delivery.began).seconds)
             case .refused(let code):
                 contents.totals.refused += values.count

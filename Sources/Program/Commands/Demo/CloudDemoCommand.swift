@@ -41,31 +41,29 @@ struct CloudDemoCommand {
         defer { session.close() }
         try self.refuseOtherTopics(in: cluster, session)
         let topic = try stage.createTopic(session, isCloud: true)
-        let client = session.makeCluster()
-        defer { client.close() }
-        let writer = try stage.makeWriter(topic, client)
-        writer.start()
+        let workload = try stage.makeWorkload(topic, session)
+        defer { workload.close() }
+        workload.start()
 
-        writer.follow(until: writer.recordCount / 4, on: self.terminal)
+        stage.follow(workload) { workload.endedCount >= workload.recordCount / 4 }
         let lost = try self.partitionCount(of: Self.victim, in: topic, session)
         try cluster.kill(Self.victim)
         try cluster.replaceDisk(of: Self.victim)
         self.terminal.line(
             "killed broker \(Self.victim), which had the only replica of \(lost) partitions, and deleted its disk")
 
-        writer.follow(until: writer.recordCount / 2, on: self.terminal)
+        stage.follow(workload) { workload.endedCount >= workload.recordCount / 2 }
         let began = ContinuousClock.now
         let added = try self.addBroker(to: &cluster)
         let share = try self.awaitShare(of: added, in: topic, session)
         let seconds = (ContinuousClock.now - began) / .seconds(1)
         self.terminal.line("broker \(added) has \(share) partitions \(seconds.text(places: 1)) s after its start")
 
-        writer.follow(until: writer.recordCount, on: self.terminal)
-        let written = writer.progress()
-        let verdict = try stage.readBack(topic, written, session)
+        stage.follow(workload)
+        let isGood = try stage.readBack(workload, session)
         if !self.parsed.has("--stop") { try cluster.start(Self.victim) }
         try stage.tellHowToGoOn(topic, cluster)
-        return verdict.isGood && written.failed == 0 ? 0 : 1
+        return isGood ? 0 : 1
     }
 
     /// The disk that the demo deletes could have the only replica of a topic that the user has created since.

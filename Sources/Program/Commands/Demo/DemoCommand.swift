@@ -3,7 +3,6 @@ import Chaos
 import Client
 import Configuration
 import Core
-import RecordTools
 import System
 
 /// `apus demo`: kills a node while records are written and read, and checks that no record is lost.
@@ -40,45 +39,39 @@ struct DemoCommand {
         let session = try ClientSession(self.parsed, bootstrapServers: cluster.layout.bootstrapServers)
         defer { session.close() }
         let topic = try stage.createTopic(session)
-        let group = DemoGroup(topic: topic, partitionCount: DemoStage.partitionCount, session)
-        defer { group.close() }
-        try group.wait(for: "assign its partitions", seconds: 30) { $0.isStable }
-        let generation = group.current.generation
+        let workload = try stage.makeWorkload(topic, session)
+        defer { workload.close() }
+        try workload.joinGroup(at: session.configuration)
         let findings = cluster.layout.hasConsole ? DemoFindings(session, self.terminal) : nil
-        let (written, hasKilled) = try self.write(topic, cluster, session, group, findings)
+        workload.start()
+        stage.follow(workload, state: "all nodes are running") { workload.endedCount >= workload.recordCount / 4 }
+        let kills = !workload.hasEnded
+        if kills {
+            let victim = try self.coordinator(of: workload.group, topic, session)
+            try self.fail(victim, of: cluster, workload, stage, findings)
+        }
         let isResolved = try findings?.showResolution() ?? true
 
-        let verdict = try stage.readBack(topic, written, session)
-        let isGroupGood = try self.judge(group, since: generation, written)
+        let isGood = try stage.readBack(workload, session)
+        let isGroupGood = try self.judgeGroup(of: workload)
         try stage.tellHowToGoOn(topic, cluster)
-        if !hasKilled {
+        if !kills {
             self.terminal.complain("no node was killed, because all records were written before; use more --records")
         }
-        return hasKilled && written.failed == 0 && verdict.isGood && isGroupGood && isResolved ? 0 : 1
+        return kills && isGood && isGroupGood && isResolved ? 0 : 1
     }
 
     /// Waits until the group has read all records, and prints how it was affected by the failure of its coordinator.
-    ///
-    /// - Parameter generation: the generation of the group before the first record was written.
-    private func judge(_ group: DemoGroup, since generation: Int32, _ written: DemoWriter.Progress) throws -> Bool {
-        let expected = written.ledger.verdict.acknowledged
-        try group.wait(for: "read all records", seconds: 30) { $0.readCount >= expected }
-        let progress = group.current
-        try group.leave()
-        var ledger = written.ledger
-        for (partition, numbers) in progress.numbers.enumerated() {
-            for number in numbers { ledger.read(number, of: partition) }
-        }
-        ledger.close()
-        let verdict = ledger.verdict
+    private func judgeGroup(of workload: TopicWorkload) throws -> Bool {
+        let (totals, repeated) = try workload.leaveGroup(afterReadingAll: true)
         self.terminal.line("")
-        self.terminal.line("consumer group with \(DemoGroup.memberCount) members, while the records were written:")
-        self.terminal.line("records skipped        \(verdict.lost)")
-        self.terminal.line("records read twice     \(verdict.duplicated)")
-        self.terminal.line("rebalances             \(progress.generation - generation)")
-        let pause = PerfReport.milliseconds(progress.longestPause)
-        self.terminal.line("longest pause          \(pause.text(places: 0)) ms (of any partition)")
-        return verdict.isGood
+        self.terminal.line("consumer group with \(totals.members) members, while the records were written:")
+        self.terminal.line("records skipped        \(totals.skipped)")
+        self.terminal.line("records read twice     \(repeated)")
+        self.terminal.line("rebalances             \(totals.rebalances)")
+        self.terminal.line(
+            "longest pause          \((totals.longestPause * 1000).text(places: 0)) ms (of any partition)")
+        return totals.skipped == 0 && repeated == 0
     }
 
     /// The node that coordinates a group, and the number of partitions of a topic that it leads.
@@ -97,49 +90,25 @@ struct DemoCommand {
         }
     }
 
-    /// Returns the results of the writer, and whether a node was killed meanwhile. All nodes are running afterwards.
-    private func write(
-        _ topic: String, _ cluster: LocalCluster, _ session: ClientSession, _ group: DemoGroup,
+    /// Kills or freezes a node, brings it back, and waits until all records are written.
+    private func fail(
+        _ victim: (node: Int, partitions: Int), of cluster: LocalCluster, _ workload: TopicWorkload, _ stage: DemoStage,
         _ findings: DemoFindings?
-    ) throws -> (DemoWriter.Progress, hasKilled: Bool) {
-        let client = session.makeCluster()
-        defer { client.close() }
-        let writer = try DemoStage(self.parsed, self.terminal, folder: Self.directory).makeWriter(topic, client)
-        let recordCount = writer.recordCount
-        group.measurePauses()
-        writer.start()
-        var killed: (node: Int, at: ContinuousClock.Instant)?
-        var isRestarted = false
+    ) throws {
+        let node = victim.node
         let freezes = self.parsed.has("--freeze")
-        defer { if freezes, let killed { cluster.freeze(killed.node, false) } }
-        while writer.ended.wait(seconds: 0.05) == nil {
-            let progress = writer.progress()
-            var state = "all nodes are running"
-            if killed == nil, progress.ended >= recordCount / 4 {
-                let victim = try self.coordinator(of: group.id, topic, session)
-                if freezes { cluster.freeze(victim.node, true) } else { try cluster.kill(victim.node) }
-                killed = (victim.node, .now)
-                self.terminal.progress("")
-                self.terminal.line(
-                    "\(freezes ? "froze" : "killed") node \(victim.node), which led \(victim.partitions) partitions and "
-                        + "coordinated the group, with \(freezes ? "kill -STOP" : "kill -9")")
-                try findings?.showFinding(of: victim.node)
-            } else if let killed, !isRestarted,
-                progress.ended >= recordCount * 6 / 10 || killed.at + .seconds(5) < .now
-            {
-                if freezes { cluster.freeze(killed.node, false) } else { try cluster.start(killed.node) }
-                isRestarted = true
-                self.terminal.progress("")
-                self.terminal.line("\(freezes ? "resumed" : "restarted") node \(killed.node)")
-            }
-            if let killed { state = "node \(killed.node) is \(isRestarted ? "back" : freezes ? "frozen" : "dead")" }
-            let pause = PerfReport.milliseconds(progress.pauses.longestOfPartition)
-            self.terminal.progress(
-                "\(progress.ledger.verdict.acknowledged) of \(recordCount) records acknowledged, \(state), "
-                    + "longest pause \(pause.text(places: 0)) ms")
+        if freezes { cluster.freeze(node, true) } else { try cluster.kill(node) }
+        defer { if freezes { cluster.freeze(node, false) } }
+        let returnTime = ContinuousClock.now + .seconds(5)
+        self.terminal.line(
+            "\(freezes ? "froze" : "killed") node \(node), which led \(victim.partitions) partitions and "
+                + "coordinated the group, with \(freezes ? "kill -STOP" : "kill -9")")
+        try findings?.showFinding(of: node)
+        stage.follow(workload, state: "node \(node) is \(freezes ? "frozen" : "dead")") {
+            workload.endedCount >= workload.recordCount * 6 / 10 || returnTime < .now
         }
-        self.terminal.progress("")
-        if let killed, !isRestarted, !freezes { try cluster.start(killed.node) }
-        return (writer.progress(), killed != nil)
+        if freezes { cluster.freeze(node, false) } else { try cluster.start(node) }
+        self.terminal.line("\(freezes ? "resumed" : "restarted") node \(node)")
+        stage.follow(workload, state: "node \(node) is back")
     }
 }

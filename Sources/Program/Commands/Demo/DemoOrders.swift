@@ -1,7 +1,9 @@
+import Chaos
+import Core
 import Tables
 
 /// Orders in Avro. All fields of an order follow from its number, so that a record and a row can be checked alone.
-struct DemoOrders: Sendable {
+struct DemoOrders: ValueEncoding {
     static let schema = """
         {"type": "record", "name": "Order", "fields": [{"name": "number", "type": "long"}, \
         {"name": "article", "type": "string"}, {"name": "cents", "type": "long"}]}
@@ -21,7 +23,8 @@ struct DemoOrders: Sendable {
         [.long(Int64(number)), .bytes(self.article(of: number)), .long(Int64(self.cents(of: number)))]
     }
 
-    func value(of number: Int) -> [UInt8] {
+    func bytes(of order: WrittenValue) -> [UInt8] {
+        let number = Int(order.rawValue)
         let article = Self.article(of: number)
         var value = self.prefix
         Self.append(number, to: &value)
@@ -31,14 +34,14 @@ struct DemoOrders: Sendable {
         return value
     }
 
-    /// Nil if the value is not one of these orders.
-    func number(in value: UnsafeRawBufferPointer) -> Int? {
-        var doubled = 0
-        for (index, byte) in value.dropFirst(self.prefix.count).prefix(5).enumerated() {
-            doubled |= Int(byte & 0x7f) << (7 * index)
+    func value(in bytes: UnsafeRawBufferPointer) -> WrittenValue? {
+        var doubled: Int64 = 0
+        for (index, byte) in bytes.dropFirst(self.prefix.count).prefix(5).enumerated() {
+            doubled |= Int64(byte & 0x7f) << (7 * index)
             if byte < 0x80 { break }
         }
-        return self.value(of: doubled / 2) == [UInt8](value) ? doubled / 2 : nil
+        let order = WrittenValue(doubled / 2)
+        return self.bytes(of: order) == [UInt8](bytes) ? order : nil
     }
 
     private static func article(of number: Int) -> [UInt8] { self.articles[number % self.articles.count] }

@@ -4,15 +4,16 @@ import Client
 import Configuration
 import Core
 import FoundationEssentials
+import Glibc
 import RecordTools
 import System
 
-/// Shared by the demos: the local cluster, the topic, the writer and the result.
+/// Shared by the demos: the local cluster, the topic, the workload and the result.
 struct DemoStage {
     static let partitionCount = 12
     static let replicationFactor = 3
-    /// All records are remembered until they are read back.
-    private static let recordCountMax = 1_000_000_000
+    /// The check of the history takes a few hundred bytes for each record.
+    private static let recordCountMax = 10_000_000
 
     private let parsed: ParsedCommand
     private let terminal: Terminal
@@ -117,33 +118,46 @@ struct DemoStage {
         return topic
     }
 
-    func makeWriter(_ topic: String, _ client: ClusterClient, orders: DemoOrders? = nil) throws -> DemoWriter {
-        try DemoWriter(
-            topic: topic, partitionCount: Self.partitionCount,
-            recordCount: try self.parsed.integer("--records", least: 1, most: Self.recordCountMax) ?? 200_000,
-            recordsPerSecond: try self.parsed.integer("--rate", least: 1, most: PerfCommand.rateMax) ?? 25_000,
-            cluster: client, orders: orders)
+    /// - Parameter recordCount: nil for that of `--records`.
+    func makeWorkload(
+        _ topic: String, _ session: ClientSession, recordCount: Int? = nil, orders: DemoOrders? = nil
+    ) throws -> TopicWorkload {
+        let requested = try self.parsed.integer("--records", least: 1, most: Self.recordCountMax) ?? 200_000
+        return try TopicWorkload(
+            topic: topic, partitionCount: Self.partitionCount, recordCount: recordCount ?? requested,
+            rate: try self.parsed.integer("--rate", least: 1, most: PerfCommand.rateMax) ?? 25_000, encoding: orders,
+            configuration: session.configuration, runtime: session.runtime)
+    }
+
+    /// Shows the progress and the `state` of the cluster until the producer has ended, or `isDone`.
+    func follow(_ workload: TopicWorkload, state: String? = nil, until isDone: () -> Bool = { false }) {
+        while !workload.hasEnded, !isDone() {
+            let pause = PerfReport.milliseconds(workload.longestPause).text(places: 0)
+            self.terminal.progress(
+                "\(workload.acknowledgedCount) of \(workload.recordCount) records acknowledged"
+                    + (state.map { ", \($0), longest pause \(pause) ms" } ?? ""))
+            usleep(50_000)
+        }
+        self.terminal.progress("")
     }
 
     /// Reads all records and prints the result.
-    func readBack(
-        _ topic: String, _ written: DemoWriter.Progress, _ session: ClientSession, orders: DemoOrders? = nil
-    ) throws -> RecordLedger.Verdict {
-        self.terminal.progress("reading all records")
-        let client = session.makeCluster()
-        defer { client.close() }
-        let reader = DemoReader(written.ledger, orders: orders)
-        let ledger = try reader.read(topic, partitionCount: Self.partitionCount, cluster: client)
+    ///
+    /// - Returns: whether all records were acknowledged, and the history has no anomaly.
+    func readBack(_ workload: TopicWorkload, _ session: ClientSession) throws -> Bool {
+        self.terminal.progress("reading and checking all records")
+        let verdict = try workload.check(at: session.configuration)
         self.terminal.progress("")
-        let verdict = ledger.verdict
-        self.terminal.line("records acknowledged   \(verdict.acknowledged)")
-        self.terminal.line("records lost           \(verdict.lost)")
-        self.terminal.line("records duplicated     \(verdict.duplicated)")
-        self.terminal.line("records out of order   \(verdict.misplaced)")
-        if written.failed > 0 { self.terminal.line("not acknowledged       \(written.failed)") }
-        let pause = PerfReport.milliseconds(written.pauses.longestOfPartition)
+        self.terminal.line("records acknowledged   \(verdict.sentOK)")
+        self.terminal.line("records lost           \(verdict.lostCount)")
+        self.terminal.line("records duplicated     \(verdict.duplicatedCount)")
+        self.terminal.line("records out of order   \(verdict.reorderedCount)")
+        let failed = workload.recordCount - verdict.sentOK
+        if failed > 0 { self.terminal.line("not acknowledged       \(failed)") }
+        let pause = PerfReport.milliseconds(workload.longestPause)
         self.terminal.line("longest pause          \(pause.text(places: 0)) ms (of any partition)")
-        return verdict
+        if let anomaly = verdict.anomalies.first { self.terminal.complain("the first anomaly: \(anomaly)") }
+        return verdict.isValid && failed == 0
     }
 
     /// Prints how to use the running cluster.

@@ -60,51 +60,44 @@ struct MirrorDemoCommand {
         defer { target.close() }
 
         let topic = try stage.createTopic(source)
-        let client = source.makeCluster()
-        defer { client.close() }
-        let writer = try stage.makeWriter(topic, client)
-        let numbers = try self.move(topic, writer, from: source, to: target)
-        let written = writer.progress()
-        let verdict = try stage.readBack(topic, written, target)
+        let workload = try stage.makeWorkload(topic, source)
+        defer { workload.close() }
+        let isExact = try self.move(topic, workload, stage, from: source, to: target)
+        let isGood = try stage.readBack(workload, target)
         let differing = try zip(self.digests(of: topic, source), self.digests(of: topic, target)).count(where: !=)
-        let isExact =
-            numbers.allSatisfy { $0.elementsEqual(0..<$0.count) } && numbers.joined().count == writer.recordCount
         self.terminal.line("partitions that differ \(differing) (in any offset, time or value)")
         self.terminal.line("the group has read     \(isExact ? "every record once" : "records twice, or not at all")")
-        try self.failBack(topic, old: source, new: target)
+        try self.failBack(topic, stage, old: source, new: target)
         try self.reverse(topic, at: source, named: "old", other: target)
         try self.reverse(topic, at: target, named: "new", other: source)
         _ = try self.call("/\(topic)/failover", [:], source)
         for session in [target, source] { _ = try self.call("/\(topic)", nil, session, method: "DELETE") }
         try stage.tellHowToGoOn(topic, new)
-        return verdict.isGood && written.failed == 0 && differing == 0 && isExact ? 0 : 1
+        return isGood && differing == 0 && isExact ? 0 : 1
     }
 
-    /// Returns the numbers that the group has read of each partition, on both clusters together.
+    /// Returns whether the group has read every record once, on both clusters together.
     private func move(
-        _ topic: String, _ writer: DemoWriter, from source: ClientSession, to target: ClientSession
-    ) throws -> [[Int]] {
-        let before = DemoGroup(topic: topic, partitionCount: DemoStage.partitionCount, source)
-        defer { before.close() }
-        try before.wait(for: "form", seconds: 60, until: \.isStable)
-        writer.start()
-        writer.follow(until: writer.recordCount / 4, on: self.terminal)
+        _ topic: String, _ workload: TopicWorkload, _ stage: DemoStage, from source: ClientSession,
+        to target: ClientSession
+    ) throws -> Bool {
+        try workload.joinGroup(at: source.configuration)
+        workload.start()
+        stage.follow(workload) { workload.endedCount >= workload.recordCount / 4 }
         let body: KeyValuePairs<String, JSONValue> = [
             "name": .string(topic), "source": .string("old.properties"), "topics": .array([.string(topic)]),
         ]
         _ = try self.call("", body, target)
         self.terminal.line("created mirror \(topic) in the new cluster")
 
-        writer.follow(until: writer.recordCount / 2, on: self.terminal)
-        try before.leave()
+        stage.follow(workload) { workload.endedCount >= workload.recordCount / 2 }
+        let readCount = try workload.leaveGroup(afterReadingAll: false).totals.received
         // Its offsets follow as far as the records are copied.
         try self.repeating("/\(topic)/sync", nil, target) { $0["equal_groups"]?.integer == 1 }
-        let after = DemoGroup(topic: topic, partitionCount: DemoStage.partitionCount, target)
-        defer { after.close() }
-        try after.wait(for: "form", seconds: 60, until: \.isStable)
-        self.terminal.line("moved group \(after.id) after \(before.current.readCount) records")
+        try workload.joinGroup(at: target.configuration)
+        self.terminal.line("moved group \(workload.group) after \(readCount) records")
 
-        writer.follow(until: writer.recordCount, on: self.terminal)
+        stage.follow(workload)
         self.terminal.line("the producer has stopped; promoting once the old cluster has stood still for 10 s")
         let promotion = try self.repeating("/\(topic)/promote", ["verify": .string("all")], target) {
             MirrorText.step($0) == nil
@@ -113,22 +106,17 @@ struct MirrorDemoCommand {
             throw CommandFailure(MirrorText.promotion(promotion).trimmed)
         }
         self.terminal.line("promoted topic \(topic)")
-        let rest = writer.recordCount - before.current.readCount
-        try after.wait(for: "read all records", seconds: 60) { $0.readCount >= rest }
-        try after.leave()
-        return zip(before.current.numbers, after.current.numbers).map(+)
+        let (totals, repeated) = try workload.leaveGroup(afterReadingAll: true)
+        return totals.skipped == 0 && repeated == 0 && totals.received == workload.recordCount
     }
 
     /// Lets the logs diverge, and makes the old cluster a mirror of the new one.
-    private func failBack(_ topic: String, old: ClientSession, new: ClientSession) throws {
+    private func failBack(_ topic: String, _ stage: DemoStage, old: ClientSession, new: ClientSession) throws {
         for session in [old, new] {
-            let client = session.makeCluster()
-            defer { client.close() }
-            let writer = try DemoWriter(
-                topic: topic, partitionCount: DemoStage.partitionCount, recordCount: Self.lateCount,
-                recordsPerSecond: 1000, cluster: client)
-            writer.start()
-            _ = writer.ended.wait()
+            let workload = try stage.makeWorkload(topic, session, recordCount: Self.lateCount)
+            defer { workload.close() }
+            workload.start()
+            stage.follow(workload)
         }
         self.terminal.line("wrote \(Self.lateCount) more records to each cluster; failing the old one back")
         let turned = try self.turn("failback", topic, file: "new.properties", old)

@@ -46,20 +46,19 @@ struct TableDemoCommand {
         defer { session.close() }
         let topic = try stage.createTopic(session, configs: ["apus.table": "append", "apus.table.lag.ms": "1000"])
         let orders = try self.registerSchema(of: topic, session)
-        let client = session.makeCluster()
-        defer { client.close() }
-        let writer = try stage.makeWriter(topic, client, orders: orders)
-        writer.start()
+        let workload = try stage.makeWorkload(topic, session, orders: orders)
+        defer { workload.close() }
+        workload.start()
 
-        writer.follow(until: writer.recordCount / 2, on: self.terminal)
+        stage.follow(workload) { workload.endedCount >= workload.recordCount / 2 }
         try cluster.kill(Self.victim)
         self.terminal.line("killed broker \(Self.victim)")
-        writer.follow(until: writer.recordCount, on: self.terminal)
-        let written = writer.progress()
-        let verdict = try stage.readBack(topic, written, session, orders: orders)
+        stage.follow(workload)
+        let isGood = try stage.readBack(workload, session)
 
-        let table = try self.load("\(address)/iceberg/v1/namespaces/topics/tables/\(topic)", rowCount: verdict.found)
-        let isEqual = try self.compare(table, in: "\(cluster.folder)/store", with: written.ledger)
+        let url = "\(address)/iceberg/v1/namespaces/topics/tables/\(topic)"
+        let table = try self.load(url, rowCount: workload.acknowledgedCount)
+        let isEqual = try self.compare(table, in: "\(cluster.folder)/store", orderCount: workload.recordCount)
         if !self.parsed.has("--stop") {
             try cluster.start(Self.victim)
             self.terminal.line("")
@@ -67,7 +66,7 @@ struct TableDemoCommand {
                 "To query the table, copy the lines for your reader from \(address)/#/table?name=\(topic)")
         }
         try stage.tellHowToGoOn(topic, cluster)
-        return isEqual && verdict.isGood && written.failed == 0 ? 0 : 1
+        return isEqual && isGood ? 0 : 1
     }
 
     private func registerSchema(of topic: String, _ session: ClientSession) throws -> DemoOrders {
@@ -112,9 +111,10 @@ struct TableDemoCommand {
         }
     }
 
-    /// Reads all rows, prints the result, and returns whether they are the acknowledged orders.
-    private func compare(_ table: TableMetadata, in store: String, with acknowledged: RecordLedger) throws -> Bool {
-        var ledger = acknowledged
+    /// Reads all rows, prints the result, and returns whether they are the orders.
+    private func compare(_ table: TableMetadata, in store: String, orderCount: Int) throws -> Bool {
+        var found: Set<Int> = []
+        var duplicated = 0
         var rowCount = 0
         let buffer = try RowBuffer(fields: table.schema.fields)
         let names: [String] = ["_kafka_partition", "_kafka_offset"] + DemoOrders.fieldNames
@@ -126,24 +126,25 @@ struct TableDemoCommand {
                 try reader.read(group: group, into: buffer)
                 for row in 0..<buffer.rowCount {
                     let values: [ColumnValue?] = columns.map { $0?.value(row: row) }
-                    // In the topic, the number of an order is its offset.
-                    guard case .int(let partition)? = values[0], case .long(let offset)? = values[1], offset >= 0,
-                        (0..<DemoStage.partitionCount).contains(Int(partition)),
-                        Array(values.dropFirst(2)) == DemoOrders.fields(of: Int(offset))
+                    guard case .int(let partition)? = values[0], case .long(let offset)? = values[1],
+                        case .long(let number)? = values[2], number >= 0, number < orderCount,
+                        // The orders go to the partitions in turn.
+                        number.quotientAndRemainder(dividingBy: Int64(DemoStage.partitionCount)) == (
+                            offset, Int64(partition)
+                        ),
+                        Array(values.dropFirst(2)) == DemoOrders.fields(of: Int(number))
                     else { continue }
-                    ledger.read(Int(offset), of: Int(partition))
+                    if !found.insert(Int(number)).inserted { duplicated += 1 }
                 }
                 rowCount += buffer.rowCount
                 buffer.removeAll()
             }
         }
-        ledger.close()
-        let verdict = ledger.verdict
         self.terminal.line("rows in the table      \(rowCount) (Parquet files: \(files.count))")
-        self.terminal.line("rows missing           \(verdict.lost)")
-        self.terminal.line("rows duplicated        \(verdict.duplicated)")
-        self.terminal.line("rows changed           \(rowCount - verdict.found - verdict.duplicated)")
-        return verdict.lost == 0 && rowCount == verdict.found
+        self.terminal.line("rows missing           \(orderCount - found.count)")
+        self.terminal.line("rows duplicated        \(duplicated)")
+        self.terminal.line("rows changed           \(rowCount - found.count - duplicated)")
+        return found.count == orderCount && rowCount == orderCount
     }
 
     private func files(of table: TableMetadata, in store: String) throws -> [TableKey] {

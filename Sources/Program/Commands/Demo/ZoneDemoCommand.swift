@@ -2,7 +2,6 @@ import Chaos
 import Client
 import Configuration
 import Core
-import Glibc
 import RecordTools
 import System
 
@@ -39,9 +38,13 @@ struct ZoneDemoCommand {
         let session = try ClientSession(self.parsed, bootstrapServers: cluster.layout.bootstrapServers)
         defer { session.close() }
         let topic = try stage.createTopic(session)
-        let written = try self.write(topic, cluster, session, stage)
-        let verdict = try stage.readBack(topic, written, session)
-        guard let recovery = written.recovery, let all = recovery.untilAll, let half = recovery.untilHalf else {
+        let workload = try stage.makeWorkload(topic, session)
+        defer { workload.close() }
+        workload.watchCluster()
+        workload.start()
+        try ZoneDemoSteps(cluster: cluster, workload: workload, terminal: self.terminal).run()
+        let isGood = try stage.readBack(workload, session)
+        guard let recovery = workload.recovery, let all = recovery.untilAll, let half = recovery.untilHalf else {
             self.terminal.line("writable again         not all partitions")
             return 1
         }
@@ -49,25 +52,6 @@ struct ZoneDemoCommand {
             "writable again         \(PerfReport.milliseconds(all).text(places: 0)) ms after the loss (half of the "
                 + "partitions after \(PerfReport.milliseconds(half).text(places: 0)) ms)")
         try stage.tellHowToGoOn(topic, cluster)
-        return verdict.isGood && written.failed == 0 ? 0 : 1
-    }
-
-    private func write(
-        _ topic: String, _ cluster: LocalCluster, _ session: ClientSession, _ stage: DemoStage
-    ) throws -> DemoWriter.Progress {
-        let (client, observer) = (session.makeCluster(), session.makeCluster())
-        defer {
-            client.close()
-            observer.close()
-        }
-        let surveyor = ZoneSurveyor(cluster, topic: topic, partitionCount: DemoStage.partitionCount)
-        surveyor.start(observer)
-        defer { surveyor.stop() }
-        let writer = try stage.makeWriter(topic, client)
-        writer.start()
-        var steps = ZoneDemoSteps(cluster: cluster, writer: writer, surveyor: surveyor, terminal: self.terminal)
-        while writer.ended.wait(seconds: 0.05) == nil { try steps.advance() }
-        try steps.finish()
-        return writer.progress()
+        return isGood ? 0 : 1
     }
 }

@@ -24,13 +24,10 @@ package struct ZonePicture: Equatable, Sendable {
 
     package var zones: [Zone]
     package var partitionCount: Int
-    /// Partitions whose replicas are all in sync.
-    package var fullCount = 0
 
-    package init(zones: [Zone], partitionCount: Int, fullCount: Int = 0) {
+    package init(zones: [Zone], partitionCount: Int) {
         self.zones = zones
         self.partitionCount = partitionCount
-        self.fullCount = fullCount
     }
 
     /// The zone that leads the most partitions, or the first of them.

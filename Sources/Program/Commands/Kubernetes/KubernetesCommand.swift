@@ -1,4 +1,5 @@
 import Administration
+import Chaos
 import Client
 import Configuration
 import Core
@@ -229,26 +230,22 @@ private enum RoundTripCommand {
     }
 
     private static func exchange(_ topic: String, partitionCount: Int, _ session: ClientSession) throws {
-        let producing = session.makeCluster()
-        defer { producing.close() }
-        let writer = try DemoWriter(
+        let workload = try TopicWorkload(
             topic: topic, partitionCount: partitionCount, recordCount: partitionCount * Self.recordsPerPartition,
-            recordsPerSecond: 1000, cluster: producing)
-        writer.start()
+            rate: 1000, encoding: nil, configuration: session.configuration, runtime: session.runtime)
+        defer { workload.close() }
+        workload.start()
         // The producer's delivery timeout ends the wait.
-        _ = writer.ended.wait()
-        let written = writer.progress()
-        guard written.failed == 0 else {
-            throw CommandFailure(
-                "\(written.failed) records were not acknowledged; check the ACLs, and run 'apus inspect'")
+        while !workload.hasEnded { usleep(20_000) }
+        let failed = workload.recordCount - workload.acknowledgedCount
+        guard failed == 0 else {
+            throw CommandFailure("\(failed) records were not acknowledged; check the ACLs, and run 'apus inspect'")
         }
-        let consuming = session.makeCluster()
-        defer { consuming.close() }
-        let read = try DemoReader(written.ledger).read(topic, partitionCount: partitionCount, cluster: consuming)
-            .verdict
-        guard read.isGood else {
+        let read = try workload.check(at: session.configuration)
+        guard read.isValid else {
             throw CommandFailure(
-                "\(read.lost) records are lost, \(read.duplicated) repeated and \(read.misplaced) out of order")
+                "\(read.lostCount) records are lost, \(read.duplicatedCount) repeated and \(read.reorderedCount) out of order"
+            )
         }
     }
 }

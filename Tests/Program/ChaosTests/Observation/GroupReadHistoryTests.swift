@@ -40,6 +40,16 @@ struct GroupReadHistoryTests {
         #expect(totals.rebalances == 1)
     }
 
+    @Test("Every record that is read again counts as repeated, also without a commit")
+    func repetitionWithoutCommit() {
+        var record = GroupReadHistory(memberCount: 1, partitionCount: 1)
+        record.read(0..<10, of: 0, at: Self.at(1))
+        record.read(10..<20, of: 0, at: Self.at(2))
+        #expect(record.repeatedCount == 0)
+        record.read(17..<25, of: 0, at: Self.at(3))
+        #expect(record.repeatedCount == 3)
+    }
+
     @Test("A pause ends with the next batch of the partition or with the measurement")
     func pauseEnds() {
         let totals = self.totals { record in
@@ -57,6 +67,9 @@ struct GroupReadHistoryTests {
         #expect(!record.isStable)
         record.assigned(2, to: 0, in: 1)
         #expect(record.isStable)
+        #expect(!record.hasAllMembers)
+        record.assigned(0, to: 1, in: 1)
+        #expect(record.hasAllMembers)
         record.assigned(nil, to: 0, in: nil)
         #expect(!record.isStable)
     }

@@ -38,6 +38,31 @@ package struct HistoryVerdict: Hashable, Sendable {
     }
 }
 
+// The errors in the four figures of a report. Allowed anomalies do not count.
+extension HistoryVerdict {
+    private static let order: Set<AnomalyClass> = [
+        .nonmonotonicSend, .nonmonotonicPoll, .intNonmonotonicSend, .intNonmonotonicPoll,
+    ]
+    private static let loss: Set<AnomalyClass> = [.lostWrite, .unseen, .lossAfterUncleanElection]
+
+    /// One value may be missing before what was read, and at the end: it is lost once.
+    package var lostCount: Int {
+        max(self.sum([.lostWrite]), self.sum([.unseen])) + self.sum([.lossAfterUncleanElection])
+    }
+
+    package var duplicatedCount: Int { self.sum([.duplicate]) }
+
+    package var reorderedCount: Int { self.sum(Self.order) }
+
+    var otherCount: Int {
+        self.sum(Set(AnomalyClass.allCases).subtracting(Self.order).subtracting(Self.loss).subtracting([.duplicate]))
+    }
+
+    private func sum(_ kinds: Set<AnomalyClass>) -> Int {
+        self.counts.reduce(0) { $0 + (kinds.contains($1.kind) && !$1.isAllowed ? $1.count : 0) }
+    }
+}
+
 /// An anomaly with the details for a report.
 package struct Anomaly: Hashable, Sendable {
     package var kind: AnomalyClass

@@ -1,4 +1,4 @@
-import Commands
+import Chaos
 import Core
 import Testing
 
