@@ -16,7 +16,7 @@ ENTRY = re.compile(r"^  (\S+)(.*(?:\n   .*)*)", re.MULTILINE)
 def rows(program: str, path: list[str]) -> Iterator[str]:
     """A row for each command below `path`, in the order of the help."""
     text = subprocess.run([program, *path, "--help"], capture_output=True, text=True, check=True).stdout
-    listing = text.partition("\nCommands:\n")[2].partition("\n\n")[0]
+    listing = "".join(re.findall(r"^Commands(?: to .*)?:\n((?:  .*\n)+)", text, re.MULTILINE))
     for name, summary in ENTRY.findall(listing):
         command = [*path, name]
         yield from list(rows(program, command)) or [f"| `apus {' '.join(command)}` | {' '.join(summary.split())} |"]

@@ -76,7 +76,9 @@ def commands(program, path=()):
     # Its help is that of another program, which may be missing.
     if path == ("simulate",):
         return found
-    sections = dict(re.findall(r"^(\w+):\n((?:  .*\n)+)", printed(program, *path, "--help"), re.MULTILINE))
+    sections = {}
+    for title, entries in re.findall(r"^(\w+)(?: to .*)?:\n((?:  .*\n)+)", printed(program, *path, "--help"), re.MULTILINE):
+        sections[title] = sections.get(title, "") + entries
     for short, long, value in OPTION.findall(sections["Options"]):
         found |= {f"option {name} {option}{' VALUE' if value else ''}" for option in (short, long)
                   if option not in ("", "-h", "--help")}

@@ -8,38 +8,60 @@ package enum ApusProgram {
     /// The version that `apus --version` shows.
     package static let version = ApusVersion.current
 
-    /// All commands, in the order of the help.
-    package static var commands: [Command] {
+    /// All commands by task, in the order of the help.
+    private static var tasks: KeyValuePairs<String, [Command]> {
         [
-            ServerCommand.command, DevCommand.command, HealthCommand.command, SettingsCommand.command,
-            StorageCommand.command, ClusterCommand.command, ContextCommand.command,
-            LoginCommand.login, LoginCommand.logout,
-            TopCommand.command, InspectCommand.command, ReportCommand.command,
-            AlertsCommand.command, TopicsCommand.command, ConfigsCommand.command,
-            GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
-            SchemasCommand.command, MirrorCommand.command, ApplyCommand.command, ExportCommand.command,
-            AclsCommand.command, RolesCommand.command, UsersCommand.command, TokensCommand.command,
-            QuotasCommand.command,
-            ConnectorsCommand.command, TablesCommand.command, ThroughputCommand.command, UsageCommand.command,
-            BrokersCommand.command, BalancerCommand.command, ReassignCommand.command, LeadersCommand.command,
-            LogDirsCommand.command, CloudCommand.command, ZonesCommand.command, QuorumCommand.command,
-            FeaturesCommand.command, KubernetesCommand.command, ConnectCommand.command,
-            PerfCommand.command, DumpLogCommand.command, DemoCommand.command, ZoneDemoCommand.command,
-            CloudDemoCommand.command, MirrorDemoCommand.command, TableDemoCommand.command,
-            SecureDemoCommand.command, ChaosCommand.command, SimulateCommand.command, CompletionCommand.command,
-            ManualCommand.command,
+            "run nodes": [
+                ServerCommand.command, DevCommand.command, ClusterCommand.command, StorageCommand.command,
+                SettingsCommand.command, HealthCommand.command, KubernetesCommand.command,
+            ],
+            "connect to a cluster": [ContextCommand.command, LoginCommand.login, LoginCommand.logout],
+            "work with topics and records": [
+                TopicsCommand.command, ConfigsCommand.command, ProduceCommand.command, ConsumeCommand.command,
+                GroupsCommand.command, TransactionsCommand.command, SchemasCommand.command, TablesCommand.command,
+            ],
+            "watch a cluster": [
+                TopCommand.command, InspectCommand.command, ReportCommand.command, AlertsCommand.command,
+                UsageCommand.command,
+            ],
+            "control access and load": [
+                AclsCommand.command, RolesCommand.command, UsersCommand.command, TokensCommand.command,
+                QuotasCommand.command, ThroughputCommand.command,
+            ],
+            "copy data and definitions": [
+                MirrorCommand.command, ConnectorsCommand.command, ConnectCommand.command, ApplyCommand.command,
+                ExportCommand.command,
+            ],
+            "scale and maintain a cluster": [
+                BrokersCommand.command, BalancerCommand.command, ReassignCommand.command, LeadersCommand.command,
+                LogDirsCommand.command, ZonesCommand.command, QuorumCommand.command, FeaturesCommand.command,
+                CloudCommand.command, DumpLogCommand.command,
+            ],
+            "see a demo": [
+                DemoCommand.command, ZoneDemoCommand.command, CloudDemoCommand.command, MirrorDemoCommand.command,
+                TableDemoCommand.command, SecureDemoCommand.command,
+            ],
+            "measure and test": [PerfCommand.command, ChaosCommand.command, SimulateCommand.command],
+            "set up your shell": [CompletionCommand.command, ManualCommand.command],
         ]
     }
 
     package static var declaration: CommandDeclaration {
-        CommandDeclaration(
+        let commands = self.tasks.flatMap { task, commands in
+            commands.map { command in
+                var declaration = command.declaration
+                declaration.task = task
+                return declaration
+            }
+        }
+        return CommandDeclaration(
             "apus", "A replicated log broker that speaks the Kafka protocol.",
             discussion: """
                 To try it, run 'apus dev' for one node or 'apus cluster up' for three. For 'apus server', format each \
                 node once with 'apus storage format'. Its configuration is a server.properties file with the configs \
                 of Apache Kafka.
                 """,
-            options: [.flag("--version", "Show the version.")], commands: self.commands.map(\.declaration),
+            options: [.flag("--version", "Show the version.")], commands: commands,
             examples: [
                 "apus storage random-uuid",
                 "apus storage format -t CLUSTER_ID -c cluster-configs/single-node/server.properties",
@@ -82,7 +104,7 @@ package enum ApusProgram {
             terminal.line("apus \(self.version)" + (ApusVersion.isOptimized ? "" : " (not optimized)"))
             return 0
         }
-        return try Command.run(parsed.path[...], among: self.commands, parsed, terminal)
+        return try Command.run(parsed.path[...], among: self.tasks.flatMap(\.value), parsed, terminal)
     }
 }
 

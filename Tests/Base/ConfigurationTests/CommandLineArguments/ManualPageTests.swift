@@ -24,6 +24,29 @@ struct ManualPageTests {
         #expect(pages[0].text.contains(".TP\n.BR tool\\-log\\-dirs (1)\nDirectories.\n"))
     }
 
+    @Test("the overview and the help have a heading for each task")
+    func tasks() {
+        let commands = [("up", "run"), ("down", "run"), ("inspect", "watch")].map { name, task in
+            var command = CommandDeclaration(name, "Does it.")
+            command.task = task
+            return command
+        }
+        let program = CommandDeclaration("tool", "A tool.", commands: commands)
+        let expected = """
+            Commands to run:
+              up       Does it.
+              down     Does it.
+
+            Commands to watch:
+              inspect  Does it.
+
+            Options:
+            """
+        #expect(CommandHelp.page(for: program, path: ["tool"]).contains(expected))
+        let overview = ManualPage.pages(of: program, version: "1.2")[0].text
+        #expect(overview.split(separator: "\n").filter { $0.hasPrefix(".SS") } == [".SS To run", ".SS To watch"])
+    }
+
     @Test("a page includes the subcommands, and their text stays text")
     func text() {
         let expected = #"""

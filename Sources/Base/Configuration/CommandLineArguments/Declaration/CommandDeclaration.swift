@@ -12,6 +12,8 @@ package struct CommandDeclaration: Hashable, Sendable {
     package var commands: [CommandDeclaration]
     /// Complete command lines.
     package var examples: [String]
+    /// What the command is for, such as "run nodes". A list of commands has a heading for each task.
+    package var task: String?
 
     package init(
         _ name: String, _ summary: String, discussion: String = "", options: [OptionDeclaration] = [],
@@ -34,6 +36,16 @@ package struct CommandDeclaration: Hashable, Sendable {
 
     /// The options including `--help`.
     var allOptions: [OptionDeclaration] { self.options + [Self.helpOption] }
+
+    /// The subcommands in their order, divided where the task changes.
+    var commandsByTask: [(task: String?, commands: [CommandDeclaration])] {
+        var groups: [(task: String?, commands: [CommandDeclaration])] = []
+        for command in self.commands {
+            if groups.isEmpty || groups.last?.task != command.task { groups.append((command.task, [])) }
+            groups[groups.count - 1].commands.append(command)
+        }
+        return groups
+    }
 
     /// The subcommand at `path`.
     func command(at path: [String]) -> CommandDeclaration? {

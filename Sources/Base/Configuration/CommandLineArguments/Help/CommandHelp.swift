@@ -12,8 +12,10 @@ package enum CommandHelp {
             }
             sections.append(paragraphs.joined(separator: "\n\n"))
         }
-        if !command.commands.isEmpty {
-            sections.append(self.list("Commands:", command.commands.map { ($0.name, $0.summary) }))
+        let nameWidth = command.commands.map(\.name.count).max() ?? 0
+        for (task, commands) in command.commandsByTask {
+            let title = task.map { "Commands to \($0):" } ?? "Commands:"
+            sections.append(self.list(title, commands.map { ($0.name, $0.summary) }, titleWidthMin: nameWidth))
         }
         if !command.operands.isEmpty {
             sections.append(self.list("Arguments:", command.operands.map { ($0.usage, $0.help) }))
@@ -49,9 +51,11 @@ package enum CommandHelp {
         return help
     }
 
-    private static func list(_ title: String, _ entries: [(title: String, help: String)]) -> String {
+    private static func list(_ title: String, _ entries: [(title: String, help: String)], titleWidthMin: Int = 0)
+        -> String
+    {
         let fitting = entries.map(\.title.count).filter { $0 <= self.titleWidthMax }
-        let column = (fitting.max() ?? 0) + 4
+        let column = max(fitting.max() ?? 0, titleWidthMin) + 4
         var lines = [title]
         for entry in entries {
             let help = TextWrap.lines(entry.help, width: self.width - column)

@@ -11,8 +11,11 @@ package struct ManualPage: Hashable, Sendable {
         let source = "\(program.name) \(version)"
         var overview = self.beginning(of: program, path: [program.name], source: source)
         overview.append(".SH COMMANDS")
-        for command in program.commands {
-            overview += [".TP", self.reference(to: "\(program.name)-\(command.name)"), self.line(command.summary)]
+        for (task, commands) in program.commandsByTask {
+            if let task { overview.append(".SS To \(self.escaped(task))") }
+            for command in commands {
+                overview += [".TP", self.reference(to: "\(program.name)-\(command.name)"), self.line(command.summary)]
+            }
         }
         overview += [".SH EXIT STATUS", "0 for success, 1 for a failure, 2 for invalid arguments."]
         return [ManualPage(name: program.name, lines: overview)]
