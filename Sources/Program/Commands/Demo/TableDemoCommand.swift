@@ -113,6 +113,7 @@ struct TableDemoCommand {
 
     /// Reads all rows, prints the result, and returns whether they are the orders.
     private func compare(_ table: TableMetadata, in store: String, orderCount: Int) throws -> Bool {
+        let partitionCount = Int64(DemoStage.partitionCount)
         var found: Set<Int> = []
         var duplicated = 0
         var rowCount = 0
@@ -129,9 +130,7 @@ struct TableDemoCommand {
                     guard case .int(let partition)? = values[0], case .long(let offset)? = values[1],
                         case .long(let number)? = values[2], number >= 0, number < orderCount,
                         // The orders go to the partitions in turn.
-                        number.quotientAndRemainder(dividingBy: Int64(DemoStage.partitionCount)) == (
-                            offset, Int64(partition)
-                        ),
+                        number / partitionCount == offset, number % partitionCount == Int64(partition),
                         Array(values.dropFirst(2)) == DemoOrders.fields(of: Int(number))
                     else { continue }
                     if !found.insert(Int(number)).inserted { duplicated += 1 }
