@@ -47,7 +47,7 @@ package enum ApusProgram {
     }
 
     package static var declaration: CommandDeclaration {
-        let commands = self.tasks.flatMap { task, commands in
+        let commands: [CommandDeclaration] = self.tasks.flatMap { task, commands in
             commands.map { command in
                 var declaration = command.declaration
                 declaration.task = task
