@@ -4,7 +4,7 @@ import Core
 
 /// The result of a command in the JSON of the management API, so that scripts read the same keys from both.
 struct APIView {
-    private let json: JSONValue
+    let json: JSONValue
 
     /// A response that `RouteCall` has received, or a part of it.
     init(_ response: JSONValue) {

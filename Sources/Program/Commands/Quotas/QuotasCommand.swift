@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -20,6 +21,14 @@ enum QuotasCommand {
                 Command(self.setDeclaration) { try self.set($0, $1) },
                 Command(self.removeDeclaration) { try self.remove($0, $1) },
             ])
+    }
+
+    private typealias Change = (entity: [String: String?], values: [String: Double?])
+
+    /// The body that makes the same change through the API.
+    private static let change = Output<Change>.object("QuotaChange") { o in
+        o.include(QuotaRoutes.entity) { $0.entity }
+        o.field("values", .double.orNull.dictionary) { $0.values }
     }
 
     private static let keys = """
@@ -56,10 +65,6 @@ enum QuotasCommand {
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let quotas = try ClientSession.administer(parsed) { try await $0.clientQuotas() }
-        if parsed.has("--json") {
-            terminal.line(JSONValue.array(quotas.map(self.json)).text)
-            return 0
-        }
         var table = TextTable([
             .init("User"), .init("Client"), .init("Address"), .init("Key"), .init("Value", .right),
         ])
@@ -71,7 +76,7 @@ enum QuotasCommand {
                 ])
             }
         }
-        terminal.write(table.text + "\n")
+        APIView(quotas, as: QuotaRoutes.quota.list).print(or: table.text + "\n", parsed, terminal)
         return 0
     }
 
@@ -85,21 +90,20 @@ enum QuotasCommand {
             }
             values[key] = value
         }
-        let final = values
-        try ClientSession.administer(parsed) { try await $0.alterClientQuotas(of: entity, to: final) }
-        let set = ClientQuota(entity: entity, values: values.compactMapValues(\.self))
-        AdminOutput.show(self.json(set), or: parsed.operands.map { "Set: \($0)" }, parsed, terminal)
-        return 0
+        return try self.alter((entity, values), verb: "Set", parsed, terminal)
     }
 
     private static func remove(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let entity = try self.entity(parsed)
         let values = Dictionary(parsed.operands.map { ($0, Double?.none) }, uniquingKeysWith: { $1 })
-        try ClientSession.administer(parsed) { try await $0.alterClientQuotas(of: entity, to: values) }
-        let names = self.json(ClientQuota(entity: entity, values: [:]))["entity"] ?? .null
-        AdminOutput.show(
-            .object(["entity": names, "removed": .array(parsed.operands.map { .string($0) })]),
-            or: parsed.operands.map { "Removed: \($0)" }, parsed, terminal)
+        return try self.alter((try self.entity(parsed), values), verb: "Removed", parsed, terminal)
+    }
+
+    private static func alter(_ change: Change, verb: String, _ parsed: ParsedCommand, _ terminal: Terminal) throws
+        -> Int32
+    {
+        try ClientSession.administer(parsed) { try await $0.alterClientQuotas(of: change.entity, to: change.values) }
+        let lines = parsed.operands.map { "\(verb): \($0)" }
+        AdminOutput.show(APIView(change, as: self.change).json, or: lines, parsed, terminal)
         return 0
     }
 
@@ -129,14 +133,4 @@ enum QuotasCommand {
     }
 
     private static func number(_ value: Double) -> String { Int64(exactly: value).map(String.init) ?? "\(value)" }
-
-    private static func json(_ quota: ClientQuota) -> JSONValue {
-        let names = quota.entity.sorted { $0.key < $1.key }.map { type, name in
-            JSONValue.Member(name: type, value: name.map { .string($0) } ?? .null)
-        }
-        let values = quota.values.sorted { $0.key < $1.key }.map { key, value in
-            JSONValue.Member(name: key, value: Int64(exactly: value).map { .integer($0) } ?? .double(value))
-        }
-        return .object(["entity": .object(names), "quotas": .object(values)])
-    }
 }

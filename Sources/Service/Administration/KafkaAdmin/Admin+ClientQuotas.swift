@@ -9,9 +9,14 @@ package struct ClientQuota: Hashable, Sendable {
     /// Values by key, such as `producer_byte_rate`.
     package var values: [String: Double]
 
-    package init(entity: [String: String?], values: [String: Double]) {
-        self.entity = entity
-        self.values = values
+    /// The parts of an entity: their keys in JSON and in files, with Kafka's entity types.
+    package static let parts = [
+        (key: "user", value: "user"), (key: "client_id", value: "client-id"), (key: "ip", value: "ip"),
+    ]
+
+    /// The keys of the parts of `entity` that are defaults.
+    package static func defaults(of entity: [String: String?]) -> [String] {
+        self.parts.filter { entity[$0.value] == .some(nil) }.map(\.key)
     }
 }
 

@@ -36,11 +36,10 @@ struct ClusterReader {
         case .quota:
             for quota in try await self.admin.clientQuotas() where !quota.values.isEmpty {
                 var fields = quota.values.mapValues { JSONValue(rate: $0) }
-                var defaults: [String] = []
-                for (field, type) in ResourceField.quotaEntities {
-                    guard let name = quota.entity[type] else { continue }
-                    if let name { fields[field] = .string(name) } else { defaults.append(field) }
+                for (field, type) in ClientQuota.parts {
+                    if let name = quota.entity[type] ?? nil { fields[field] = .string(name) }
                 }
+                let defaults = ClientQuota.defaults(of: quota.entity)
                 if !defaults.isEmpty { fields["defaults"] = JSONValue(words: defaults) }
                 self.add(Resource(quota: fields))
             }

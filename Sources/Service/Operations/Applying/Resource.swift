@@ -1,3 +1,4 @@
+import Administration
 package import Core
 package import Metadata
 
@@ -49,7 +50,7 @@ package struct Resource: Hashable, Sendable {
     /// Kafka's entity types with their names; nil is the default.
     var quotaEntity: [String: String?] {
         var entity: [String: String?] = [:]
-        for (field, type) in ResourceField.quotaEntities {
+        for (field, type) in ClientQuota.parts {
             if let name = self.fields[field]?.string { entity.updateValue(name, forKey: type) }
             if self.strings("defaults").contains(field) { entity.updateValue(nil, forKey: type) }
         }

@@ -21,7 +21,6 @@ struct ResourceField: Sendable {
     /// The value if a file omits the key; nil if the key is required.
     let fallback: JSONValue?
 
-    static let quotaEntities = [("user", "user"), ("client_id", "client-id"), ("ip", "ip")]
     static let quotaRates = [
         "producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate",
         "connection_creation_rate",
@@ -55,7 +54,7 @@ struct ResourceField: Sendable {
                 Self("iterations", .integer(4096...16_384)),
             ]
         case .quota:
-            let types: [String] = Self.quotaEntities.map { $0.0 }
+            let types: [String] = ClientQuota.parts.map { $0.key }
             let entity: [ResourceField] = types.map { Self($0) } + [Self("defaults", .list(.choice(types)))]
             return entity + Self.quotaRates.map { Self($0, .rate) }
         case .schema:

@@ -1,15 +1,12 @@
-import Administration
+package import Administration
 import Client
 import Core
 
 /// The quotas of users, client ids and addresses.
-enum QuotaRoutes {
+package enum QuotaRoutes {
     static let all = [Self.list, Self.change]
 
-    /// The fields, with Kafka's entity types.
-    private static let types = [
-        (key: "user", value: "user"), (key: "client_id", value: "client-id"), (key: "ip", value: "ip"),
-    ]
+    private static let defaultsSummary = "The parts that stand for all without a quota of their own."
 
     /// A number, or a whole number as a string.
     private static let amount: Input<Double> = {
@@ -21,20 +18,23 @@ enum QuotaRoutes {
         }
     }()
 
-    private static let quota = Output<ClientQuota>.object("Quota") { o in
-        for (field, type) in Self.types { o.field(field, .string.orNull) { $0.entity[type] ?? nil } }
-        o.field(
-            "defaults", .oneOf(Self.types.map(\.key)).list, "The parts that stand for all without a quota of their own."
-        ) {
-            quota in Self.types.filter { quota.entity[$0.value] == .some(nil) }.map(\.key)
-        }
+    /// The members that name an entity, in the API and in `apus quotas --json`.
+    package static let entity = Output<[String: String?]>.object("QuotaEntity") { o in
+        for (field, type) in ClientQuota.parts { o.field(field, .string.orNull) { $0[type] ?? nil } }
+        let keys = ClientQuota.parts.map(\.key)
+        o.field("defaults", .oneOf(keys).list, Self.defaultsSummary) { ClientQuota.defaults(of: $0) }
+    }
+
+    /// A quota in the API and in `apus quotas list --json`.
+    package static let quota = Output<ClientQuota>.object("Quota") { o in
+        o.include(Self.entity) { $0.entity }
         o.field("values", .double.dictionary) { $0.values }
     }
 
     private static let list = V1.route(.get, "/quotas", id: "listQuotas", tag: "Access", "List the quotas.") { r in
         r.returns(Self.quota.data("QuotaList")) { call in
             func order(_ quota: ClientQuota) -> [String] {
-                Self.types.map { type in quota.entity[type.value].map { $0.map { "1" + $0 } ?? "0" } ?? "2" }
+                ClientQuota.parts.map { type in quota.entity[type.value].map { $0.map { "1" + $0 } ?? "0" } ?? "2" }
             }
             return try await call.admin.clientQuotas().map { (order($0), $0) }
                 .sorted { $0.0.lexicographicallyPrecedes($1.0) }.map(\.1)
@@ -43,10 +43,10 @@ enum QuotaRoutes {
 
     private static let change = V1.route(.patch, "/quotas", id: "changeQuotas", tag: "Access", "Set or remove quotas.")
     { r in
-        let names = Self.types.map { (type: $0, name: r.field($0.key, optional: Inputs.name)) }
+        let names = ClientQuota.parts.map { (type: $0, name: r.field($0.key, optional: Inputs.name)) }
         let defaults = r.field(
-            "defaults", Input.among(Self.types).list(0...Self.types.count), default: [],
-            "The parts that stand for all without a quota of their own.")
+            "defaults", Input.among(ClientQuota.parts).list(0...ClientQuota.parts.count), default: [],
+            Self.defaultsSummary)
         let values = r.field(
             "values", Self.amount.orNull.dictionary(max: 16), "Such as producer_byte_rate. Null removes a quota.")
         r.blame("body", for: .invalidRequest)
