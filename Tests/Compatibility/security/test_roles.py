@@ -107,7 +107,7 @@ def test_a_role_gives_its_acls_to_its_members(cluster):
     assert write() == [None]
     [role] = admin.json("roles list writers")
     assert (role["members"], len(role["acls"])) == (["User:writer"], 3)
-    assert admin.json("acls explain User:writer write topic:orders")["decidingPrincipal"] == "Role:writers"
+    assert admin.json("acls explain User:writer write topic:orders")["deciding_principal"] == "Role:writers"
     assert "is not in role" in admin.error("roles remove writers User:Writer")
 
     change(cluster, "roles remove writers User:writer")
@@ -352,7 +352,7 @@ def test_a_restored_cluster_keeps_the_members_that_a_role_denies(apus, tmp_path)
         new.cloud("restore", "--brokers", "0")
         admin = Shell(apus, "-b", new.start().address)
         assert [role["members"] for role in admin.json("roles list")] == [["Group:/a/interns", "User:eve"]]
-        assert admin.json("acls explain User:eve read topic:salaries")["outcome"] == "denied"
+        assert admin.json("acls explain User:eve read topic:salaries")["allowed"] is False
 
 
 def test_the_right_to_change_configs_does_not_change_roles(cluster):

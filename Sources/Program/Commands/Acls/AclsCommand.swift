@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -78,11 +79,7 @@ enum AclsCommand {
             for filter in filters { found.formUnion(try await admin.accessControlEntries(filter)) }
             return found.filter { principals.isEmpty || principals.contains($0.principal) }.sorted()
         }
-        if parsed.has("--json") {
-            terminal.line(JSONValue.array(entries.map(self.json)).text)
-        } else {
-            terminal.write(self.table(entries) + "\n")
-        }
+        APIView(entries, as: ACLWords.output.list).print(or: self.table(entries) + "\n", parsed, terminal)
         return 0
     }
 
@@ -90,7 +87,7 @@ enum AclsCommand {
         let entries = try AclOptions(parsed).entries()
         try ClientSession.administer(parsed) { try await $0.createAccessControlEntries(entries) }
         self.warnOfUnmatchedNames(entries.map { $0.principal }, terminal)
-        AdminOutput.show(.array(entries.map(self.json)), or: entries.map { "Added: \($0)" }, parsed, terminal)
+        APIView(entries, as: ACLWords.output.list).print(lines: entries.map { "Added: \($0)" }, parsed, terminal)
         return 0
     }
 
@@ -98,7 +95,7 @@ enum AclsCommand {
         let filters = try AclOptions(parsed).removalFilters()
         let removed = try ClientSession.administer(parsed) { try await $0.deleteAccessControlEntries(filters) }
         let lines = removed.isEmpty ? ["No ACLs match."] : removed.map { "Removed: \($0)" }
-        AdminOutput.show(.array(removed.map(self.json)), or: lines, parsed, terminal)
+        APIView(removed, as: ACLWords.output.list).print(lines: lines, parsed, terminal)
         return 0
     }
 
@@ -132,11 +129,7 @@ enum AclsCommand {
         let subject = Authorizer.Subject(principal: principal, host: host, groups: groups)
         let decision = authorizer.explain(operation, by: subject, on: type, name, in: list)
         let outcome = decision.isAllowed ? "allowed" : "denied"
-        let json = JSONValue.object([
-            "outcome": .string(outcome), "rule": .string("\(decision.reason)"),
-            "decidingPrincipal": AdminOutput.json(text: decision.principal),
-        ])
-        AdminOutput.show(json, or: ["\(outcome): \(decision.reason)"], parsed, terminal)
+        APIView(decision, as: ACLRoutes.decision).print(lines: ["\(outcome): \(decision.reason)"], parsed, terminal)
         return 0
     }
 
@@ -162,14 +155,5 @@ enum AclsCommand {
             ])
         }
         return table.text
-    }
-
-    private static func json(_ entry: AccessControlEntry) -> JSONValue {
-        .object([
-            "resourceType": .string(entry.resourceType.description), "resourceName": .string(entry.resourceName),
-            "patternType": .string(entry.patternType.description), "principal": .string(entry.principal),
-            "host": .string(entry.host), "operation": .string(entry.operation.description),
-            "permission": .string(entry.permission.description),
-        ])
     }
 }

@@ -21,4 +21,9 @@ struct APIView {
     func print(or text: @autoclosure () -> String, _ parsed: ParsedCommand, _ terminal: Terminal) {
         terminal.write(parsed.has("--json") ? self.json.indentedText + "\n" : text())
     }
+
+    /// Prints the JSON with `--json`, and otherwise `lines`, with their control characters escaped.
+    func print(lines: [String], _ parsed: ParsedCommand, _ terminal: Terminal) {
+        AdminOutput.show(self.json, or: lines, parsed, terminal)
+    }
 }

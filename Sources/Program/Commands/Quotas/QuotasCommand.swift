@@ -102,8 +102,7 @@ enum QuotasCommand {
         -> Int32
     {
         try ClientSession.administer(parsed) { try await $0.alterClientQuotas(of: change.entity, to: change.values) }
-        let lines = parsed.operands.map { "\(verb): \($0)" }
-        AdminOutput.show(APIView(change, as: self.change).json, or: lines, parsed, terminal)
+        APIView(change, as: self.change).print(lines: parsed.operands.map { "\(verb): \($0)" }, parsed, terminal)
         return 0
     }
 

@@ -1,7 +1,7 @@
-import Metadata
+package import Metadata
 
 /// The parts of ACLs as inputs and outputs, with the names of Kafka's enums.
-enum ACLWords {
+package enum ACLWords {
     /// The named codes from `first` on. Those before are UNKNOWN and the wildcards of filters.
     private static func choices<Code: RawRepresentable<Int8> & CustomStringConvertible & Sendable>(
         from first: Code
@@ -66,7 +66,8 @@ enum ACLWords {
         }
     }
 
-    static let output = Output<AccessControlEntry>.object("Acl") { o in
+    /// An ACL in the API and in `apus acls --json`.
+    package static let output = Output<AccessControlEntry>.object("Acl") { o in
         o.field("resource_type", .string) { $0.resourceType.description }
         o.field("resource_name", .string) { $0.resourceName }
         o.field("pattern_type", .string) { $0.patternType.description }

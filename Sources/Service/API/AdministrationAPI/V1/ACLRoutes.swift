@@ -1,10 +1,10 @@
 import Administration
 import Client
 import Core
-import Metadata
+package import Metadata
 
 /// ACLs, and why an operation is allowed or denied.
-enum ACLRoutes {
+package enum ACLRoutes {
     static let all = [Self.list, Self.create, Self.delete, Self.explain, RightsRoute.route]
 
     private struct Explanation: Sendable {
@@ -29,12 +29,19 @@ enum ACLRoutes {
         o.field("enabled", .bool, "False if the node has no authorizer and allows everything.") { $0.isEnabled }
     }
 
-    private static let explanation = Output<Explanation>.object("AccessExplanation") { o in
+    private static let verdict = Output<Explanation>.object("AccessVerdict") { o in
         o.field("allowed", .bool, "What the ACLs decide.") { $0.isAllowed }
         o.field("reason", .cases()) { $0.reason }
         o.field("explanation", .string) { $0.text }
         o.field("acl", ACLWords.output.orNull, "The ACL that decides.") { $0.entry }
         o.field("deciding_principal", .string.orNull, "The user, group or role of that ACL.") { $0.entry?.principal }
+    }
+
+    /// What the ACLs decide, in `apus acls explain --json`.
+    package static let decision: Output<Authorizer.Decision> = Self.verdict.from { Self.explanation(of: $0) }
+
+    private static let explanation = Output<Explanation>.object("AccessExplanation") { o in
+        o.include(Self.verdict) { $0 }
         o.field("roles", .string.list, "The roles of the principal and of its groups.") { $0.roles }
         o.field("address_refusal", .string.orNull, "Why the user cannot connect from the host. Needs DescribeConfigs.")
         {
