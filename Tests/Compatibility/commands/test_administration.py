@@ -177,7 +177,7 @@ def test_users_log_in_with_the_passwords_that_were_set(apus, tmp_path):
         assert "piped" not in shell.run("users set erin", input="piped, a=b\n").stdout
         shell.run("users set finn -m SCRAM-SHA-512 --iterations 8192 --password-file", tmp_path / "password")
         assert shell.json("users list finn") == [
-            {"user": "finn", "credentials": [{"mechanism": "SCRAM-SHA-512", "iterations": 8192}]}]
+            {"name": "finn", "credentials": [{"mechanism": "SCRAM-SHA-512", "iterations": 8192}]}]
         assert logs_in("erin", "SCRAM-SHA-256", "piped, a=b") and logs_in("finn", "SCRAM-SHA-512", "from a file")
         assert "empty" in shell.error("users set erin", input="\n")
         assert [one["mechanisms"] for one in shell.json("users delete erin gus", code=3)] == [

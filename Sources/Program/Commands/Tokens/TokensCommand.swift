@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -85,26 +86,18 @@ enum TokensCommand {
         let token = try ClientSession.administer(parsed) {
             try await $0.createToken(owner: owner, renewers: renewers, lifetime: lifetime)
         }
-        if parsed.has("--json") {
-            terminal.line(self.json(token, includesHMAC: true).text)
-            return 0
-        }
         var table = TextTable([.init("Token"), .init(token.id)])
         table.add(["HMAC", token.hmac])
         table.add(["Owner", token.owner])
         table.add(["Expires", self.text(token.expires)])
         table.add(["Renewable until", self.text(token.expiresAtMost)])
-        terminal.write(table.text + "\n")
+        APIView(token, as: UserRoutes.newToken).print(or: table.text + "\n", parsed, terminal)
         return 0
     }
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let owners = try self.principals("--owner-principal", parsed)
         let tokens = try ClientSession.administer(parsed) { try await $0.tokens(of: owners.isEmpty ? nil : owners) }
-        if parsed.has("--json") {
-            terminal.line(JSONValue.array(tokens.map { self.json($0, includesHMAC: false) }).text)
-            return 0
-        }
         var table = TextTable([
             .init("Token"), .init("Owner"), .init("Requester"), .init("Renewers"), .init("Expires"),
             .init("Renewable until"),
@@ -116,7 +109,7 @@ enum TokensCommand {
                 self.text(token.expiresAtMost),
             ])
         }
-        terminal.write(table.text + "\n")
+        APIView(tokens, as: UserRoutes.token.list).print(or: table.text + "\n", parsed, terminal)
         return 0
     }
 
@@ -126,9 +119,8 @@ enum TokensCommand {
         let end = try ClientSession.administer(parsed) { admin in
             try await admin.renewToken(try await self.hmac(of: id, admin), for: period)
         }
-        AdminOutput.show(
-            .object(["id": .string(id), "expiresMs": .integer(end.rawValue)]),
-            or: ["Renewed: \(id) expires at \(self.text(end))"], parsed, terminal)
+        APIView(end, as: UserRoutes.expiry).print(
+            lines: ["Renewed: \(id) expires at \(self.text(end))"], parsed, terminal)
         return 0
     }
 
@@ -138,9 +130,8 @@ enum TokensCommand {
         let end = try ClientSession.administer(parsed) { admin in
             try await admin.expireToken(try await self.hmac(of: id, admin), in: period)
         }
-        AdminOutput.show(
-            .object(["id": .string(id), "removed": .boolean(period == nil), "expiresMs": .integer(end.rawValue)]),
-            or: [period == nil ? "Removed: \(id)" : "Changed: \(id) expires at \(self.text(end))"], parsed, terminal)
+        let line = period == nil ? "Removed: \(id)" : "Changed: \(id) expires at \(self.text(end))"
+        APIView(end, as: UserRoutes.expiry).print(lines: [line], parsed, terminal)
         return 0
     }
 
@@ -163,18 +154,4 @@ enum TokensCommand {
     // MARK: - Output
 
     private static func text(_ time: Timestamp) -> String { UTCTime(time).wholeSeconds }
-
-    private static func json(_ token: DescribedToken, includesHMAC: Bool) -> JSONValue {
-        var members: [JSONValue.Member] = [.init(name: "id", value: .string(token.id))]
-        if includesHMAC { members.append(.init(name: "hmac", value: .string(token.hmac))) }
-        members += [
-            .init(name: "owner", value: .string(token.owner)),
-            .init(name: "requester", value: .string(token.requester)),
-            .init(name: "renewers", value: .array(token.renewers.map { .string($0) })),
-            .init(name: "issuedMs", value: .integer(token.issued.rawValue)),
-            .init(name: "expiresMs", value: .integer(token.expires.rawValue)),
-            .init(name: "renewableUntilMs", value: .integer(token.expiresAtMost.rawValue)),
-        ]
-        return .object(members)
-    }
 }

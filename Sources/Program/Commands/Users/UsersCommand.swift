@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -66,17 +67,12 @@ enum UsersCommand {
         let users = try ClientSession.administer(parsed) { try await $0.scramUsers() }
             .filter { wanted.isEmpty || wanted.contains(ExactText($0.name)) }
         var table = TextTable([.init("User"), .init("Mechanism"), .init("Iterations", .right)])
-        let values = users.map { user in
-            let credentials = user.credentials.map { credential in
-                let mechanism = credential.function.mechanism.rawValue
-                table.add([user.name, mechanism, "\(credential.iterations)"])
-                return JSONValue.object([
-                    "mechanism": .string(mechanism), "iterations": .integer(Int64(credential.iterations)),
-                ])
+        for user in users {
+            for credential in user.credentials {
+                table.add([user.name, credential.function.mechanism.rawValue, "\(credential.iterations)"])
             }
-            return JSONValue.object(["user": .string(user.name), "credentials": .array(credentials)])
         }
-        terminal.write(parsed.has("--json") ? JSONValue.array(values).text + "\n" : table.text)
+        APIView(users, as: UserRoutes.user.list).print(or: table.text, parsed, terminal)
         let missing = wanted.subtracting(users.map { ExactText($0.name) }).sorted()
         for name in missing { terminal.complain(self.missing(name.text).message) }
         return missing.isEmpty ? 0 : users.isEmpty ? 1 : AdminOutput.partialStatus

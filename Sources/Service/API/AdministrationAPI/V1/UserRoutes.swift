@@ -1,11 +1,11 @@
-import Administration
+package import Administration
 import Client
-import Core
+package import Core
 import Metadata
 import Networking
 
 /// Users with passwords, and delegation tokens.
-enum UserRoutes {
+package enum UserRoutes {
     static let all = [
         Self.list, Self.set, Self.delete, Self.listTokens, Self.createToken, Self.renewToken, Self.expireToken,
     ]
@@ -17,12 +17,14 @@ enum UserRoutes {
         o.field("iterations", .int32) { $0.iterations }
     }
 
-    private static let user = Output<ScramUser>.object("User") { o in
+    /// A user in the API and in `apus users list --json`.
+    package static let user = Output<ScramUser>.object("User") { o in
         o.field("name", .string) { $0.name }
         o.field("credentials", Self.credential.list) { $0.credentials }
     }
 
-    private static let token = Output<DescribedToken>.object("Token") { o in
+    /// A token in the API and in `apus tokens list --json`.
+    package static let token = Output<DescribedToken>.object("Token") { o in
         o.field("id", .string, "The user name of a login with the token.") { $0.id }
         o.field("owner", .string) { $0.owner }
         o.field("requester", .string) { $0.requester }
@@ -32,12 +34,14 @@ enum UserRoutes {
         o.field("max_expires_at", .time) { $0.expiresAtMost }
     }
 
-    private static let newToken = Output<DescribedToken>.object("NewToken") { o in
+    /// A token with its secret.
+    package static let newToken = Output<DescribedToken>.object("NewToken") { o in
         o.include(Self.token) { $0 }
         o.field("hmac", .string, "The password of a login with the token.") { $0.hmac }
     }
 
-    private static let expiry = Output<Timestamp>.object("TokenExpiry") { $0.field("expires_at", .time) { $0 } }
+    /// The result of renewing or expiring a token.
+    package static let expiry = Output<Timestamp>.object("TokenExpiry") { $0.field("expires_at", .time) { $0 } }
 
     private static let list = V1.route(
         .get, "/users", id: "listUsers", tag: "Access", "List the users with SCRAM passwords."
