@@ -287,13 +287,13 @@ def test_our_command(cluster):
     producer.produce(topic, "open")
     producer.flush(30)
     [row] = [row for row in json.loads(apus("list", "--state", "Ongoing", "--json"))
-             if row["transactionalId"] == identifier]
+             if row["transactional_id"] == identifier]
     described = json.loads(apus("describe", "--transactional-id", identifier, "--json"))
-    assert (described["producerId"], described["partitions"]) == (row["producerId"], [f"{topic}-0"])
+    assert (described["producer_id"], described["partitions"]) == (row["producer_id"], [{"topic": topic, "partition": 0}])
     [known] = json.loads(apus("describe", "--topic", topic, "--json"))
-    assert (known["producerId"], known["transactionStart"]) == (row["producerId"], 0)
+    assert (known["producer_id"], known["transaction_start_offset"]) == (row["producer_id"], "0")
     apus("abort", "--topic", topic, "--partition", "0", "--start-offset", "0")
     [known] = json.loads(apus("describe", "--topic", topic, "--json"))
-    assert known["transactionStart"] is None
+    assert known["transaction_start_offset"] is None
     producer.abort_transaction(30)
     assert read_texts(cluster, topic, partitions=1) == {0: []}

@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -71,17 +72,6 @@ enum TransactionsCommand {
         let found = try ClientSession.administer(parsed) {
             try await $0.transactions(states: states, longerThan: duration)
         }
-        if parsed.has("--json") {
-            let values = found.map { transaction in
-                JSONValue.object([
-                    "transactionalId": .string(transaction.transactionalID),
-                    "coordinator": .integer(Int64(transaction.coordinator.rawValue)),
-                    "producerId": .integer(transaction.producerID.rawValue), "state": .string(transaction.state),
-                ])
-            }
-            terminal.line(JSONValue.array(values).text)
-            return 0
-        }
         var table = TextTable([
             .init("Transactional id"), .init("Coordinator", .right), .init("Producer", .right), .init("State"),
         ])
@@ -91,7 +81,7 @@ enum TransactionsCommand {
                 transaction.state,
             ])
         }
-        terminal.write(table.text)
+        APIView(found, as: TransactionRoutes.listed.list).print(or: table.text, parsed, terminal)
         return 0
     }
 
@@ -109,22 +99,12 @@ enum TransactionsCommand {
             throw CommandFailure("transactional id '\(id)' does not exist")
         }
         let partitions = found.partitions.map(\.description)
-        if parsed.has("--json") {
-            let value = JSONValue.object([
-                "transactionalId": .string(id), "coordinator": .integer(Int64(found.coordinator.rawValue)),
-                "producerId": .integer(found.producerID.rawValue),
-                "producerEpoch": .integer(Int64(found.producerEpoch.rawValue)), "state": .string(found.state),
-                "timeoutMs": .integer(found.timeout.milliseconds),
-                "startedAtMs": found.startedAt < 0 ? .null : .integer(found.startedAt.rawValue),
-                "partitions": .array(partitions.map { .string($0) }),
-            ])
-            terminal.line(value.text)
-            return 0
-        }
-        terminal.line("Transactional id \(id)  state \(found.state)  coordinator \(found.coordinator)")
-        terminal.line("Producer \(found.producerID)  epoch \(found.producerEpoch)")
-        terminal.line("Timeout \(found.timeout.milliseconds) ms")
-        if !partitions.isEmpty { terminal.line("Partitions \(partitions.joined(separator: " "))") }
+        var lines = [
+            "Transactional id \(id)  state \(found.state)  coordinator \(found.coordinator)",
+            "Producer \(found.producerID)  epoch \(found.producerEpoch)", "Timeout \(found.timeout.milliseconds) ms",
+        ]
+        if !partitions.isEmpty { lines.append("Partitions \(partitions.joined(separator: " "))") }
+        APIView(found, as: TransactionRoutes.transaction).print(lines: lines, parsed, terminal)
         return 0
     }
 
@@ -135,19 +115,6 @@ enum TransactionsCommand {
     }
 
     private static func show(_ producers: [PartitionProducer], _ parsed: ParsedCommand, _ terminal: Terminal) {
-        if parsed.has("--json") {
-            let values = producers.map { producer in
-                JSONValue.object([
-                    "producerId": .integer(producer.id.rawValue),
-                    "producerEpoch": .integer(Int64(producer.epoch.rawValue)),
-                    "coordinatorEpoch": .integer(Int64(producer.coordinatorEpoch)),
-                    "lastTimestampMs": .integer(producer.lastTimestamp.rawValue),
-                    "transactionStart": producer.transactionStart.map { .integer($0.rawValue) } ?? .null,
-                ])
-            }
-            terminal.line(JSONValue.array(values).text)
-            return
-        }
         var table = TextTable([
             .init("Producer", .right), .init("Epoch", .right), .init("Last write (ms)", .right),
             .init("Open since offset", .right),
@@ -158,7 +125,7 @@ enum TransactionsCommand {
                 producer.transactionStart?.description ?? "",
             ])
         }
-        terminal.write(table.text)
+        APIView(producers, as: TransactionRoutes.producer.list).print(or: table.text, parsed, terminal)
     }
 
     private static func abort(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
@@ -175,7 +142,7 @@ enum TransactionsCommand {
             return producer
         }
         AdminOutput.show(
-            AdminOutput.json(partition, ["producerId": .integer(producer.id.rawValue), "aborted": .boolean(true)]),
+            AdminOutput.json(partition, ["producer_id": .string("\(producer.id)"), "aborted": .boolean(true)]),
             or: ["Aborted the transaction of producer \(producer.id) in \(partition)."], parsed, terminal)
         return 0
     }

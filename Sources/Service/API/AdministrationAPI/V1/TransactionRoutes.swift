@@ -1,15 +1,16 @@
-import Administration
+package import Administration
 import Client
 import Core
 import Metadata
 
 /// Transactions and the producers of partitions.
-enum TransactionRoutes {
+package enum TransactionRoutes {
     static let all = [Self.list, Self.get, Self.listProducers, Self.abort]
 
     private static let partitionPath = "/topics/{topic}/partitions/{partition}"
 
-    private static let listed = Output<ListedTransaction>.object("TransactionSummary") { o in
+    /// A row in the API and in `apus transactions list --json`.
+    package static let listed = Output<ListedTransaction>.object("TransactionSummary") { o in
         o.field("transactional_id", .string) { $0.transactionalID }
         o.field("producer_id", .int64) { $0.producerID.rawValue }
         o.field("state", .string) { $0.state }
@@ -22,7 +23,8 @@ enum TransactionRoutes {
         o.field("missing_brokers", .node.list, V1.missingBrokers) { $0.missing }
     }
 
-    private static let transaction = Output<DescribedTransaction>.object("Transaction") { o in
+    /// A transactional id in the API and in `apus transactions describe --json`.
+    package static let transaction = Output<DescribedTransaction>.object("Transaction") { o in
         o.field("transactional_id", .string) { $0.transactionalID }
         o.field("coordinator", .node) { $0.coordinator }
         o.field("producer_id", .int64) { $0.producerID.rawValue }
@@ -33,7 +35,8 @@ enum TransactionRoutes {
         o.field("partitions", V1.partition.list) { $0.partitions }
     }
 
-    private static let producer = Output<PartitionProducer>.object("Producer") { o in
+    /// A producer of a partition, in the same two places.
+    package static let producer = Output<PartitionProducer>.object("Producer") { o in
         o.field("producer_id", .int64) { $0.id.rawValue }
         o.field("producer_epoch", .int) { Int($0.epoch.rawValue) }
         o.field("coordinator_epoch", .int32) { $0.coordinatorEpoch }
