@@ -120,7 +120,7 @@ def test_voters_in_the_initial_snapshot_do_not_override_a_static_quorum_that_has
     nodes.end(1)
     snapshot.write_bytes(content)
     nodes.start(1)
-    assert nodes.voters() == {1: None}
+    assert nodes.voters() == {1: "A" * 22}, "a static voter has the zero id"
     assert "kraft.version" in nodes.quorum("remove", 1).stderr
 
 

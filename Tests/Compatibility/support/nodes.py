@@ -82,7 +82,7 @@ class Nodes:
         return json.loads(result.stdout)
 
     def voters(self):
-        return {voter["node"]: voter["directoryId"] for voter in self.describe()["voters"]}
+        return {voter["id"]: voter["directory_id"] for voter in self.describe()["voters"]}
 
     def directory(self, node):
         lines = (self.folder / f"data-{node}" / "meta.properties").read_text().splitlines()

@@ -24,26 +24,6 @@ extension DescribedQuorum {
             + "\(self.isDynamic ? "dynamic" : "static") voters\n\n" + table.text
     }
 
-    var json: JSONValue {
-        .object([
-            "leader": .integer(Int64(self.leader.rawValue)), "epoch": .integer(Int64(self.epoch.rawValue)),
-            "highWatermark": .integer(self.highWatermark.rawValue), "kraftVersion": .integer(self.isDynamic ? 1 : 0),
-            "voters": .array(self.voters.map { self.json(of: $0) }),
-            "observers": .array(self.observers.map { self.json(of: $0) }),
-        ])
-    }
-
-    private func json(of replica: Replica) -> JSONValue {
-        .object([
-            "node": .integer(Int64(replica.id.rawValue)),
-            "directoryId": replica.directoryID == .zero ? .null : .string("\(replica.directoryID)"),
-            "logEndOffset": replica.logEndOffset < 0 ? .null : .integer(replica.logEndOffset.rawValue),
-            "lag": self.lag(of: replica).map { .integer($0) } ?? .null,
-            "lastFetchAgeMs": replica.silence.map { .integer($0.milliseconds) } ?? .null,
-            "endpoints": .array(replica.endpoints.map { .string($0.description) }),
-        ])
-    }
-
     private func role(of replica: Replica, isVoter: Bool) -> String {
         guard isVoter else { return "observer" }
         return replica.id == self.leader ? "leader" : "follower"

@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -65,7 +66,7 @@ enum QuorumCommand {
 
     private static func describe(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let quorum = try ClientSession.administer(parsed) { try await $0.describeQuorum() }
-        terminal.write(parsed.has("--json") ? quorum.json.indentedText + "\n" : quorum.text)
+        APIView(quorum, as: QuorumRoutes.quorum).print(or: quorum.text, parsed, terminal)
         return 0
     }
 
@@ -113,7 +114,7 @@ enum QuorumCommand {
         _ result: String, _ quorum: DescribedQuorum, _ parsed: ParsedCommand, _ terminal: Terminal
     ) -> Int32 {
         let text = "\(result) The voters are \(self.list(quorum.voters))."
-        terminal.write((parsed.has("--json") ? quorum.json.indentedText : text) + "\n")
+        APIView(quorum, as: QuorumRoutes.quorum).print(or: text + "\n", parsed, terminal)
         return 0
     }
 

@@ -1,4 +1,4 @@
-import Administration
+package import Administration
 import Client
 import Configuration
 import Core
@@ -6,7 +6,7 @@ import Log
 import Metadata
 
 /// The metadata quorum and the cluster's features.
-enum QuorumRoutes {
+package enum QuorumRoutes {
     static let all = [
         Self.get, Self.addVoter, Self.removeVoter, Self.unregisterController, Self.listFeatures, Self.changeFeatures,
     ]
@@ -25,7 +25,8 @@ enum QuorumRoutes {
         o.field("endpoints", .string.list) { $0.replica.endpoints.map(\.description) }
     }
 
-    private static let quorum = Output<DescribedQuorum>.object("Quorum") { o in
+    /// The quorum in the API and in `apus quorum --json`.
+    package static let quorum = Output<DescribedQuorum>.object("Quorum") { o in
         o.field("leader", .node) { $0.leader }
         o.field("epoch", .int32) { $0.epoch.rawValue }
         o.field("high_watermark", .offset) { $0.highWatermark }
