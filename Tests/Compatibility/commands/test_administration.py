@@ -358,8 +358,8 @@ def test_topics_take_kafkas_options(cluster, shell, topic):
     # A partition with one replica takes writes whatever the minimum is.
     assert names(f"-t {topic} --under-min-isr-partitions") == []
     assert names(f"-t {topic} --at-min-isr-partitions") == [topic]
-    directories = shell.json(f"log-dirs --describe --broker-list 1,2 --topic-list {placed}")
-    assert [(each["broker"], [one["partition"] for one in each["replicas"]]) for each in directories] == [(1, [1]), (2, [0])]
+    replicas = shell.json(f"log-dirs --describe --broker-list 1,2 --topic-list {placed} --replicas")
+    assert [(each["broker"], each["partition"]) for each in replicas] == [(1, 1), (2, 0)]
     assert [each["topic"] for each in shell.json(f"topics delete -t {topic}-.+")] == [placed]
     assert "no topic matches" in shell.error("topics delete -t absent.+")
 

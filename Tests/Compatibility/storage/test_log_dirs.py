@@ -225,10 +225,11 @@ def test_the_command(disks):
     assert "cli-0" in disks.command("move", "--broker", "2", "--to", two + "/", "cli-0")
     assert disks.places("cli", 2) == {"two": False}
     described = json.loads(disks.command("describe", "--json"))
-    [found] = [entry for entry in described if entry["directory"] == two]
-    assert len(described) == 9 and found["usableBytes"] > 0 and found["size"] > 10_000 and found["state"] == "online"
+    [found] = [entry for entry in described if entry["path"] == two]
+    assert len(described) == 9 and int(found["usable_bytes"]) > 0 and int(found["bytes"]) > 10_000
+    assert not found["offline"] and not found["cordoned"]
     assert "planned" in disks.command("empty", "--broker", "2", two, "--dry-run")
-    moves = json.loads(disks.command("empty", "--broker", "2", two, "--json"))["moves"]
+    moves = json.loads(disks.command("empty", "--broker", "2", two, "--json"))
     assert {move["state"] for move in moves} == {"moved"}
     assert two not in disks.command("describe", "--broker", "2", "--replicas")
     assert disks.alter("cli", two, 2) == INVALID_ASSIGNMENT and "cordoned" in disks.command("describe")

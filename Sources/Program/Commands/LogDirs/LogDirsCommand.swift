@@ -90,10 +90,10 @@ enum LogDirsCommand {
         let topics = Set(AdminInput.list("--topic-list", parsed))
         if !topics.isEmpty { described = described.map { $0.keeping(topics) } }
         let report = LogDirsReport(brokers: described)
-        if parsed.has("--json") {
-            terminal.write(report.json.indentedText + "\n")
+        if parsed.has("--replicas") {
+            report.replicasView.print(or: report.replicasText, parsed, terminal)
         } else {
-            terminal.write(parsed.has("--replicas") ? report.replicasText : report.text)
+            report.view.print(or: report.text, parsed, terminal)
         }
         return 0
     }
@@ -129,15 +129,11 @@ enum LogDirsCommand {
         try ClientSession.administer(parsed) { admin in
             try await admin.setCordoned(isCordoned, path, in: try await admin.logDirectories(of: broker))
         }
-        if parsed.has("--json") {
-            let result = JSONValue.object([
-                "broker": .integer(Int64(broker.rawValue)), "directory": .string(path),
-                "cordoned": .boolean(isCordoned),
-            ])
-            terminal.line(result.text)
-        } else {
-            terminal.line("\(path) of broker \(broker) takes \(isCordoned ? "no " : "")new replicas.")
-        }
+        let result = JSONValue.object([
+            "broker": AdminOutput.json(broker), "path": .string(path), "cordoned": .boolean(isCordoned),
+        ])
+        AdminOutput.show(
+            result, or: ["\(path) of broker \(broker) takes \(isCordoned ? "no " : "")new replicas."], parsed, terminal)
         return 0
     }
 
@@ -154,7 +150,7 @@ enum LogDirsCommand {
     }
 
     private static func report(_ outcome: MoveOutcome, _ parsed: ParsedCommand, _ terminal: Terminal) -> Int32 {
-        terminal.write(parsed.has("--json") ? outcome.json.indentedText + "\n" : outcome.text)
+        outcome.view.print(or: outcome.text, parsed, terminal)
         guard !outcome.givenUp.isEmpty else { return 0 }
         let names = outcome.givenUp.sorted().prefix(self.namedMax).map { "\($0)" }.joined(separator: ", ")
         let more = outcome.givenUp.count > self.namedMax ? " and others" : ""

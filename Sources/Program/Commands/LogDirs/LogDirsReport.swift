@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -45,9 +46,24 @@ struct LogDirsReport {
         return table.text
     }
 
-    /// Sizes are in bytes. Unknown values are null.
-    var json: JSONValue {
-        .array(self.brokers.flatMap { found in found.directories.map { $0.json(of: found.broker) } })
+    var view: APIView {
+        let rows = self.brokers.flatMap { found in found.directories.map { (broker: found.broker, directory: $0) } }
+        return APIView(rows, as: LogDirectoryRoutes.directory.list)
+    }
+
+    /// The API has the broker in the path, so each row gains it here.
+    var replicasView: APIView {
+        let output = Output<(broker: NodeID, row: LogDirectoryRoutes.Replica)>.object("BrokerReplica") { o in
+            o.field("broker", .node) { $0.broker }
+            o.include(LogDirectoryRoutes.replica) { $0.row }
+        }
+        var rows: [(broker: NodeID, row: LogDirectoryRoutes.Replica)] = []
+        for found in self.brokers {
+            for directory in found.directories {
+                rows += directory.replicas.map { (found.broker, (directory.path, $0)) }
+            }
+        }
+        return APIView(rows, as: output.list)
     }
 }
 
@@ -62,21 +78,6 @@ extension BrokerDirectories {
 
 extension BrokerDirectories.Directory {
     fileprivate var state: String { self.isOffline ? "offline" : self.isCordoned ? "cordoned" : "online" }
-
-    fileprivate func json(of broker: NodeID) -> JSONValue {
-        let replicas = self.replicas.map { replica in
-            JSONValue.object([
-                "topic": .string(replica.name.topic), "partition": .integer(Int64(replica.name.partition.rawValue)),
-                "size": .integer(replica.size), "offsetLag": .integer(replica.offsetLag),
-                "isFuture": .boolean(replica.isFuture),
-            ])
-        }
-        return .object([
-            "broker": .integer(Int64(broker.rawValue)), "directory": .string(self.path), "state": .string(self.state),
-            "size": .integer(self.size), "usableBytes": self.usableBytes.map { .integer($0) } ?? .null,
-            "totalBytes": self.totalBytes.map { .integer($0) } ?? .null, "replicas": .array(replicas),
-        ])
-    }
 }
 
 /// The output of `apus log-dirs move` and `apus log-dirs empty`.
@@ -98,18 +99,12 @@ struct MoveOutcome: Sendable {
         return table.text
     }
 
-    var json: JSONValue {
-        let moves = self.plan.moves.map { move in
-            JSONValue.object([
-                "topic": .string(move.name.topic), "partition": .integer(Int64(move.name.partition.rawValue)),
-                "from": .string(move.source), "to": .string(move.target), "size": .integer(move.size),
-                "state": .string(self.state(of: move)),
-            ])
+    var view: APIView {
+        let output = Output<DirectoryMovePlan.Move>.object("MoveState") { o in
+            o.include(LogDirectoryRoutes.plannedMove) { $0 }
+            o.field("state", .string) { self.state(of: $0) }
         }
-        return .object([
-            "broker": .integer(Int64(self.plan.broker.rawValue)), "size": .integer(self.plan.size),
-            "moves": .array(moves),
-        ])
+        return APIView(self.plan.moves, as: output.list)
     }
 
     private func state(of move: DirectoryMovePlan.Move) -> String {

@@ -1,16 +1,17 @@
-import Administration
+package import Administration
 import Client
-import Core
+package import Core
 import Metadata
 
 /// The log directories of brokers, and moves between them.
-enum LogDirectoryRoutes {
+package enum LogDirectoryRoutes {
     static let all = [Self.list, Self.listReplicas, Self.cordon(true), Self.cordon(false), Self.move, Self.empty]
 
-    private typealias Directory = (broker: NodeID, directory: BrokerDirectories.Directory)
-    private typealias Replica = (path: String, replica: BrokerDirectories.Replica)
+    package typealias Directory = (broker: NodeID, directory: BrokerDirectories.Directory)
+    package typealias Replica = (path: String, replica: BrokerDirectories.Replica)
 
-    private static let directory = Output<Directory>.object("LogDirectory") { o in
+    /// A log directory in the API and in `apus log-dirs describe --json`.
+    package static let directory = Output<Directory>.object("LogDirectory") { o in
         o.field("broker", .node) { $0.broker }
         o.field("path", .string) { $0.directory.path }
         o.field("offline", .bool) { $0.directory.isOffline }
@@ -26,7 +27,8 @@ enum LogDirectoryRoutes {
         o.field("missing_brokers", .node.list, V1.missingBrokers) { $0.missing }
     }
 
-    private static let replica = Output<Replica>.object("Replica") { o in
+    /// A replica in the API and in `apus log-dirs describe --replicas --json`.
+    package static let replica = Output<Replica>.object("Replica") { o in
         o.include(V1.partition) { $0.replica.name }
         o.field("path", .string) { $0.path }
         o.field("bytes", .int64) { $0.replica.size }
@@ -34,12 +36,15 @@ enum LogDirectoryRoutes {
         o.field("future", .bool, "Whether it is the copy that a move is making.") { $0.replica.isFuture }
     }
 
-    private static let moves = Output<DirectoryMovePlan.Move>.object("DirectoryMove") { o in
+    /// A move in the API and in `apus log-dirs move --json`.
+    package static let plannedMove = Output<DirectoryMovePlan.Move>.object("DirectoryMove") { o in
         o.include(V1.partition) { $0.name }
         o.field("from", .string) { $0.source }
         o.field("to", .string) { $0.target }
         o.field("bytes", .int64) { $0.size }
-    }.data("DirectoryMoveList")
+    }
+
+    private static let moves = Self.plannedMove.data("DirectoryMoveList")
 
     /// Kafka's response names all topics.
     private static func visible(_ directory: BrokerDirectories.Directory, _ call: Call) -> BrokerDirectories.Directory {
