@@ -144,7 +144,7 @@ def test_a_throttled_move_is_listed_and_cancelled(shell, topic):
         assert (shell.partitions(topic, "addingReplicas"), shell.partitions(topic, "removingReplicas")) == ([[1], []], [[0], []])
         assert shell.json(f"topics describe -t {topic} --under-replicated-partitions") == []
         assert re.search(r"partitions 2  replicas 1 .*\n.*Adding +Removing", shell.run(f"topics describe -t {topic}").stdout)
-        assert move["copiedBytes"] < 8_000_000 < move["totalBytes"]
+        assert int(move["copied_bytes"]) < 8_000_000 < int(move["total_bytes"])
         assert shell.json("reassign verify -f -", input=plan, code=3)["removedThrottles"] is None
         assert "--additional" in shell.error(f"reassign execute -t {topic}:1 --replicas 2")
         assert [one["topic"] for one in shell.json("top -i 100ms")["moves"]] == [topic]

@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -114,19 +115,8 @@ struct ReassignReport: Sendable {
     }
 
     var json: JSONValue {
-        let rows = self.progress.rows.map { row in
-            AdminOutput.json(
-                row.partition,
-                [
-                    "state": .string(row.state.rawValue), "replicas": AdminOutput.json(row.replicas),
-                    "target": AdminOutput.json(row.target), "adding": AdminOutput.json(row.move?.adding ?? []),
-                    "removing": AdminOutput.json(row.move?.removing ?? []),
-                    "copiedBytes": AdminOutput.json(count: row.move?.bytes?.copied),
-                    "totalBytes": AdminOutput.json(count: row.move?.bytes?.total),
-                    "obstacle": AdminOutput.json(text: row.move?.obstacle?.description),
-                ])
-        }
-        return .object(["partitions": .array(rows), "removedThrottles": Self.json(self.removed)])
+        let rows = APIView(self.progress.rows, as: ReassignmentRoutes.row.list)
+        return .object(["partitions": rows.json, "removedThrottles": Self.json(self.removed)])
     }
 
     static func json(_ removed: RemovedThrottles?) -> JSONValue {

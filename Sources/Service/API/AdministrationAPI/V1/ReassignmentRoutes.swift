@@ -1,10 +1,10 @@
-import Administration
+package import Administration
 import Client
 import Core
 import Metadata
 
 /// Moving replicas and leaders.
-enum ReassignmentRoutes {
+package enum ReassignmentRoutes {
     static let all = [Self.list, Self.propose, Self.start, Self.verify, Self.cancel, Self.elect]
 
     private typealias Proposal = (current: ReassignmentPlan, proposed: ReassignmentPlan)
@@ -17,7 +17,8 @@ enum ReassignmentRoutes {
         o.field("replicas", .node.list) { $0.replicas }
     }.list.from { (plan: ReassignmentPlan) in plan.entries }
 
-    private static let row = Output<ReassignmentProgress.Row>.object("Reassignment") { o in
+    /// The progress of a partition in the API, and in the JSON of `apus reassign` and `apus top`.
+    package static let row = Output<ReassignmentProgress.Row>.object("Reassignment") { o in
         o.include(V1.partition) { $0.partition }
         o.field("state", .oneOf(["moving", "complete", "different", "missing"])) { $0.state.rawValue }
         o.field("replicas", .node.list) { $0.replicas }
