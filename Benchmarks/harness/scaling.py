@@ -132,7 +132,7 @@ def growth(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable[[s
     return {
         "growth-errors": len(load.errors), "growth-latency": during / before, "growth-bytes": moved,
         "growth-lost": len(load.acknowledged - {value[:12] for partition in values for value in partition}),
-        "growth-second-plan": len(second["moves"]) + len(second["leaderChanges"]) + second["elections"],
+        "growth-second-plan": len(second["moves"]) + len(second["leader_changes"]) + second["elections"],
         "growth-time": (end - begin) / (copied / throttle)}
 
 

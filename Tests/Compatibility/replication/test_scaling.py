@@ -56,7 +56,7 @@ def test_a_broker_is_filled_and_removed(own_cluster):
         # At this rate, each move gets its first fetch, and then waits until the rate is raised.
         wait_until(lambda: len(operator.json("balancer status --sample 0")["running"]) == 3, 20, "moves wait for their turn")
         status = operator.json("balancer status --sample 0")
-        assert status["bytesPerSecond"] == 1 and [move["missingBytes"] > 0 for move in status["running"]] == [True] * 3, status
+        assert status["bytes_per_second"] == "1" and [int(move["missing_bytes"]) > 0 for move in status["running"]] == [True] * 3, status
         operator.json("balancer set --rate 100MB")
         done = decommission.result()
     assert done.stdout.startswith("Broker 3: empty, 3 replica(s) with 300") and "] 100%" in done.stderr, done
@@ -83,7 +83,7 @@ def test_a_decommission_names_its_dead_target_and_takes_another(own_cluster):
     own_cluster.kill(3)
     wait_until(lambda: operator.brokers("fenced")[3], 20, "broker 3 is fenced")
     status = operator.json("balancer status --sample 0")
-    assert status["heldUp"] and "broker 3 is down" in status["obstacles"][0], status
+    assert status["held_up"] and "broker 3 is down" in status["obstacles"][0], status
     assert "about" not in operator.run("balancer status --sample 0").stdout
     assert "broker 3 is down" in operator.json("brokers decommission 2 --no-wait")["problems"][-1]
     assert all("broker 3 is down" in row["obstacle"] for row in operator.json("reassign list")["partitions"])

@@ -397,7 +397,7 @@ def test_the_loss_of_a_zone_warns_of_the_next_one(zoned, admin):
     wait_until(lambda: len(at_risk()) == 6, 10, "all partitions are at risk")
     assert all(set(zones) == {"zone-0", "zone-1"} for zones in at_risk())
     wait_until(lambda: sum(metrics(zoned, node, gauge)[()] for node in range(2)) >= 6, 10, "the metric says so")
-    assert listed(zoned)["zone-0"]["partitionsAtRisk"] >= 6
+    assert listed(zoned)["zone-0"]["partitions_at_risk"] >= 6
     assert listed(zoned)["zone-2"]["fenced"] == [2]
     wait_until(lambda: all("WARN zones partitions would fall below min.insync.replicas" in (zoned.folder / str(node) / "server.log").read_text()
                            for node in range(2)), 10, "the log says so")

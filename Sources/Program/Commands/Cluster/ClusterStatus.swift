@@ -1,3 +1,4 @@
+import API
 import Administration
 import Chaos
 import Client
@@ -76,7 +77,7 @@ enum ClusterStatus {
                     "pid": process.map { .integer(Int64($0.pid)) } ?? .null,
                     "residentBytes": usage.map { .integer(Int64($0.residentBytes)) } ?? .null,
                     "cpuSeconds": usage.map { .double($0.cpuSeconds) } ?? .null, "address": .string(address),
-                    "zone": zone.map(\.json) ?? .null,
+                    "zone": APIView(zone, as: BrokerRoutes.zone.orNull).json,
                 ]))
         }
         terminal.write(parsed.has("--json") ? JSONValue.array(rows).indentedText + "\n" : table.text)

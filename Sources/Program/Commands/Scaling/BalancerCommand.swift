@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -70,7 +71,7 @@ enum BalancerCommand {
         try sample.checkKnows(Set(brokers))
         let plan = sample.plan(decommissioning: Set(brokers))
         if parsed.has("--json") {
-            terminal.write(sample.json(of: plan).indentedText + "\n")
+            terminal.write(APIView((plan, sample.duration(of: plan)), as: BalancerRoutes.plan).json.indentedText + "\n")
             return 0
         }
         var table = TextTable([
@@ -107,7 +108,7 @@ enum BalancerCommand {
         let period = Interval.seconds(Int64(try parsed.integer("--sample", most: 3600) ?? 2))
         let status = try ClientSession.administer(parsed) { try await BalancerStatus.take($0, period: period) }
         if parsed.has("--json") {
-            terminal.write(status.json.indentedText + "\n")
+            terminal.write(APIView(status, as: BalancerRoutes.status).json.indentedText + "\n")
             return 0
         }
         let sample = status.sample

@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -19,6 +20,13 @@ enum BrokersCommand {
                 Command(self.recommissionDeclaration) { try self.recommission($0, $1) },
                 Command(self.unregisterDeclaration) { try self.unregister($0, $1) },
             ])
+    }
+
+    /// The API's progress, with the amounts at its start.
+    private static let drain = Output<DrainProgress>.object("Drain") { o in
+        o.include(BrokerRoutes.drain) { $0 }
+        o.field("replicas", .int) { $0.replicaCount }
+        o.field("bytes", .int64) { $0.byteCount }
     }
 
     private static let operand = OperandDeclaration("ID", "The id of the broker.")
@@ -93,7 +101,7 @@ enum BrokersCommand {
         let names = (brokers.count == 1 ? "Broker " : "Brokers ") + self.text(brokers)
         let amount = "\(progress.replicaCount) replica(s) with \(GroupReport.size(progress.byteCount))"
         if parsed.has("--json") {
-            terminal.line(progress.json.text)
+            terminal.line(APIView(progress, as: self.drain).json.text)
         } else if progress.isDone {
             terminal.line("\(names): empty, \(amount) moved. Stop each, then run 'apus brokers unregister ID'.")
         } else {

@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -55,11 +56,7 @@ enum ZonesCommand {
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let survey = try ClientSession.administer(parsed) { try await ZoneSurvey.take($0) }
-        if parsed.has("--json") {
-            terminal.write(JSONValue.array(survey.zones.map(\.json)).indentedText + "\n")
-        } else {
-            terminal.write(survey.text)
-        }
+        APIView(survey.zones, as: BrokerRoutes.zone.list).print(or: survey.text, parsed, terminal)
         return 0
     }
 }
@@ -79,16 +76,5 @@ extension ZoneSurvey {
             ])
         }
         return table.text
-    }
-}
-
-extension ZoneSurvey.Zone {
-    var json: JSONValue {
-        func ids(_ nodes: [NodeID]) -> JSONValue { .array(nodes.map { .integer(Int64($0.rawValue)) }) }
-        return .object([
-            "zone": self.name.map { .string($0) } ?? .null, "state": .string(self.state),
-            "brokers": ids(self.brokers), "fenced": ids(self.fenced), "leaders": .integer(Int64(self.leaders)),
-            "replicas": .integer(Int64(self.replicas)), "partitionsAtRisk": .integer(Int64(self.endangered)),
-        ])
     }
 }

@@ -94,25 +94,4 @@ package struct BalancerStatus: Sendable {
 
     /// Whether nothing moves or waits to move.
     package var isIdle: Bool { self.running.isEmpty && self.waiting.isEmpty }
-
-    package var json: JSONValue {
-        let running = self.running.map { move in
-            JSONValue.object([
-                "topic": .string(move.partition.topic), "partition": .integer(Int64(move.partition.partition.rawValue)),
-                "adding": .brokers(move.adding), "removing": .brokers(move.removing), "bytes": .integer(move.bytes),
-                "missingBytes": .integer(move.missingBytes), "stalled": move.stall.map { .string($0) } ?? .null,
-            ])
-        }
-        return .object([
-            "mode": .string(self.sample.configuration.mode.rawValue),
-            "broker": self.sample.balancer.map { .broker($0) } ?? .null,
-            "bytesPerSecond": .integer(self.sample.configuration.bytesPerSecond),
-            "decommissioned": .brokers(self.sample.decommissioned), "pending": .brokers(self.sample.pending),
-            "idle": .boolean(self.isIdle), "running": .array(running), "waitingMoves": .count(self.waiting.moves.count),
-            "waitingLeaderChanges": .count(self.waiting.leaderChanges.count + self.waiting.elections.count),
-            "remainingBytes": .integer(self.remainingBytes),
-            "secondsLeft": .double(self.timeLeft.seconds), "heldUp": .boolean(self.isHeldUp),
-            "obstacles": .array(self.obstacles.map { .string($0) }),
-        ])
-    }
 }

@@ -72,15 +72,6 @@ package struct DrainProgress: Equatable, Sendable {
         let atPace = isPaced ? Interval.estimate(seconds: elapsed.seconds * (1 - self.share) / self.share) : .zero
         self.timeLeft = self.isDone ? .zero : self.problems.isEmpty ? max(atLimit, atPace) : nil
     }
-
-    package var json: JSONValue {
-        .object([
-            "brokers": .brokers(self.brokers), "empty": .boolean(self.isDone), "replicas": .count(self.replicaCount),
-            "bytes": .integer(self.byteCount), "replicasLeft": .count(self.replicasLeft),
-            "bytesLeft": .integer(self.bytesLeft), "secondsLeft": self.timeLeft.map { .double($0.seconds) } ?? .null,
-            "problems": .array(self.problems.map { .string($0) }),
-        ])
-    }
 }
 
 extension BalancePlan {

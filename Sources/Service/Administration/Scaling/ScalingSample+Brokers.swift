@@ -28,9 +28,10 @@ package struct BrokerSummary: Equatable, Sendable {
 
     package var json: JSONValue {
         .object([
-            "id": .broker(self.id), "state": .string(self.state.rawValue), "fenced": .boolean(self.isFenced),
+            "id": .integer(Int64(self.id.rawValue)), "state": .string(self.state.rawValue),
+            "fenced": .boolean(self.isFenced),
             "zone": self.zone.map { .string($0) } ?? .null, "address": self.address.map { .string($0) } ?? .null,
-            "replicas": .count(self.holding.replicas), "leaders": .count(self.holding.leaders),
+            "replicas": .integer(Int64(self.holding.replicas)), "leaders": .integer(Int64(self.holding.leaders)),
             "bytes": .integer(self.holding.bytes),
             "diskTotalBytes": self.disk.map { .integer($0.totalBytes) } ?? .null,
             "diskUsedBytes": self.disk.map { .integer($0.usedBytes) } ?? .null,
@@ -60,32 +61,4 @@ extension ScalingSample {
                 holding: holdings[id] ?? ClusterLoad.Holding(), disk: broker?.disk, isFenced: self.fenced.contains(id))
         }
     }
-
-    /// A plan with the time that it takes.
-    package func json(of plan: BalancePlan) -> JSONValue {
-        .object([
-            "moves": .array(plan.moves.map(\.json)), "leaderChanges": .array(plan.leaderChanges.map(\.json)),
-            "elections": .count(plan.elections.count), "bytes": .integer(plan.bytes),
-            "seconds": .double(self.duration(of: plan).seconds),
-            "obstacles": .array(plan.obstacles.map { .string($0.description) }),
-        ])
-    }
-}
-
-extension Move {
-    var json: JSONValue {
-        .object([
-            "topic": .string(self.topic), "partition": .integer(Int64(self.id.partition.rawValue)),
-            "from": .broker(self.from), "to": .broker(self.to), "bytes": .integer(self.bytes),
-            "reason": .string(self.reason.name),
-        ])
-    }
-}
-
-extension JSONValue {
-    static func broker(_ id: NodeID) -> JSONValue { .integer(Int64(id.rawValue)) }
-
-    static func brokers(_ ids: some Sequence<NodeID>) -> JSONValue { .array(ids.sorted().map { .broker($0) }) }
-
-    static func count(_ count: Int) -> JSONValue { .integer(Int64(count)) }
 }

@@ -158,18 +158,17 @@ struct BrokerRetirementTests {
         } _: { admin, _ in
             try await BalancerStatus.take(admin, period: .zero)
         }
-        let running: JSONValue = .object([
-            "topic": .string("t"), "partition": .integer(0), "adding": .array([.integer(3)]),
-            "removing": .array([.integer(2)]), "bytes": .integer(1000), "missingBytes": .integer(600), "stalled": .null,
-        ])
-        let expected: JSONValue = .object([
-            "mode": .string("off"), "broker": .integer(0), "bytesPerSecond": .integer(50),
-            "decommissioned": .array([.integer(2)]), "pending": .array([]), "idle": .boolean(false),
-            "running": .array([running]), "waitingMoves": .integer(0), "waitingLeaderChanges": .integer(0),
-            "remainingBytes": .integer(600), "secondsLeft": .double(12), "heldUp": .boolean(false),
-            "obstacles": .array([]),
-        ])
-        #expect(status.json == expected)
+        #expect(status.running.count == 1)
+        let running = try #require(status.running.first)
+        #expect(running.partition == TopicPartition(topic: "t", partition: 0))
+        #expect(running.adding == [3] && running.removing == [2])
+        #expect(running.bytes == 1000 && running.missingBytes == 600 && running.stall == nil)
+        let sample = status.sample
+        #expect(sample.configuration.mode == .off && sample.configuration.bytesPerSecond == 50)
+        #expect(sample.balancer == 0 && sample.decommissioned == [2] && sample.pending.isEmpty)
+        #expect(status.waiting.isEmpty && status.obstacles.isEmpty)
+        #expect(!status.isIdle && !status.isHeldUp)
+        #expect(status.remainingBytes == 600 && status.timeLeft == .seconds(12))
     }
 
     @Test("A replica of a tiered topic does not move to a broker without an object store")

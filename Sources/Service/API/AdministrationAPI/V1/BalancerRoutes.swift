@@ -1,11 +1,11 @@
-import Administration
+package import Administration
 import Client
 import Configuration
-import Controller
-import Core
+package import Controller
+package import Core
 
 /// The balancer's status, plan and configs.
-enum BalancerRoutes {
+package enum BalancerRoutes {
     static let all = [Self.get, Self.change, Self.getPlan]
 
     private static let running = Output<BalancerStatus.Running>.object("RunningMove") { o in
@@ -17,7 +17,8 @@ enum BalancerRoutes {
         o.field("stalled", .string.orNull, "Why the move cannot end.") { $0.stall }
     }
 
-    private static let status = Output<BalancerStatus>.object("Balancer") { o in
+    /// The status in the API and in `apus balancer status --json`.
+    package static let status = Output<BalancerStatus>.object("Balancer") { o in
         o.field("mode", .cases()) { $0.sample.configuration.mode }
         o.field("broker", .node.orNull, "The broker that runs the balancer.") { $0.sample.balancer }
         o.field("bytes_per_second", .int64) { $0.sample.configuration.bytesPerSecond }
@@ -41,7 +42,8 @@ enum BalancerRoutes {
         o.field("reason", .string) { $0.reason.name }
     }
 
-    private static let plan = Output<(plan: BalancePlan, duration: Interval)>.object("BalancerPlan") { o in
+    /// A plan in the API and in `apus balancer plan --json`.
+    package static let plan = Output<(plan: BalancePlan, duration: Interval)>.object("BalancerPlan") { o in
         o.field("moves", Self.move.list) { $0.plan.moves }
         o.field("leader_changes", Self.move.list) { $0.plan.leaderChanges }
         o.field("elections", .int) { $0.plan.elections.count }

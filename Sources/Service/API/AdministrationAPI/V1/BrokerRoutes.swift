@@ -1,15 +1,16 @@
-import Administration
+package import Administration
 import Client
 import Core
 
 /// Taking brokers and zones out of service.
-enum BrokerRoutes {
+package enum BrokerRoutes {
     static let all = [
         Self.decommission, Self.getDrain, Self.recommission, Self.unregister, Self.listZones, Self.drainZone,
         Self.restoreZone,
     ]
 
-    private static let drain = Output<DrainProgress>.object("Decommission") { o in
+    /// The progress in the API and in `apus brokers decommission --json`.
+    package static let drain = Output<DrainProgress>.object("Decommission") { o in
         o.field("brokers", .node.list) { $0.brokers.sorted() }
         o.field("empty", .bool, "Whether the brokers can be stopped.") { $0.isDone }
         o.field("replicas_left", .int) { $0.replicasLeft }
@@ -18,7 +19,8 @@ enum BrokerRoutes {
         o.field("problems", .string.list, "Why replicas do not move.") { $0.problems }
     }
 
-    private static let zone = Output<ZoneSurvey.Zone>.object("Zone") { o in
+    /// A zone in the API and in `apus zones list --json`.
+    package static let zone = Output<ZoneSurvey.Zone>.object("Zone") { o in
         o.field("zone", .string.orNull, "Null for the brokers without a broker.rack.") { $0.name }
         o.field("state", .oneOf(["leads", "draining", "drained"])) { $0.state }
         o.field("brokers", .node.list) { $0.brokers }
