@@ -1,3 +1,4 @@
+import API
 import Administration
 import Client
 import Configuration
@@ -78,9 +79,9 @@ enum ConfigsCommand {
         }
         if parsed.has("--json") {
             let values = outcomes.map { outcome in
-                ConfigEntities.json(
-                    outcome.subject,
-                    ["configs": .array((outcome.value ?? []).map(self.json)), "error": AdminOutput.json(outcome.error)])
+                let configs = APIView(outcome.value ?? [], as: ConfigRoutes.config.list).json
+                return ConfigEntities.json(
+                    outcome.subject, ["configs": configs, "error": AdminOutput.json(outcome.error)])
             }
             terminal.write(JSONValue.array(values).indentedText + "\n")
         } else {
@@ -100,30 +101,22 @@ enum ConfigsCommand {
         for setting in settings {
             let short = setting.value.flatMap { ConfigText.shortForm($0, of: setting.name) }.map { " (\($0))" } ?? ""
             let value = setting.value ?? (setting.isSensitive ? "(hidden)" : "(none)")
-            table.add([setting.name, self.names(of: setting.source).text, value + short])
+            table.add([setting.name, self.name(of: setting.source), value + short])
         }
         return "Configs of \(owner)".printable + "\n" + table.text
     }
 
-    private static func json(_ setting: DescribedSetting) -> JSONValue {
-        .object([
-            "name": .string(setting.name), "value": AdminOutput.json(text: setting.value),
-            "source": .string(self.names(of: setting.source).kafka), "sensitive": .boolean(setting.isSensitive),
-            "readOnly": .boolean(setting.isReadOnly),
-        ])
-    }
-
-    private static func names(of source: DescribedSetting.Source) -> (text: String, kafka: String) {
+    private static func name(of source: DescribedSetting.Source) -> String {
         switch source {
-        case .topic: ("topic", "DYNAMIC_TOPIC_CONFIG")
-        case .broker: ("broker", "DYNAMIC_BROKER_CONFIG")
-        case .allBrokers: ("all brokers", "DYNAMIC_DEFAULT_BROKER_CONFIG")
-        case .file: ("file", "STATIC_BROKER_CONFIG")
-        case .builtIn: ("default", "DEFAULT_CONFIG")
-        case .logger: ("logger", "DYNAMIC_BROKER_LOGGER_CONFIG")
-        case .clientMetrics: ("client metrics", "DYNAMIC_CLIENT_METRICS_CONFIG")
-        case .group: ("group", "DYNAMIC_GROUP_CONFIG")
-        case .unknown: ("unknown", "UNKNOWN")
+        case .topic: "topic"
+        case .broker: "broker"
+        case .allBrokers: "all brokers"
+        case .file: "file"
+        case .builtIn: "default"
+        case .logger: "logger"
+        case .clientMetrics: "client metrics"
+        case .group: "group"
+        case .unknown: "unknown"
         }
     }
 

@@ -1,10 +1,10 @@
-import Administration
+package import Administration
 import Client
 import Configuration
 import Core
 
 /// The configs of topics, brokers, loggers and groups.
-enum ConfigRoutes {
+package enum ConfigRoutes {
     static let all = [Self.list, Self.losses, Self.change]
 
     private enum OwnerType: String, CaseIterable, Sendable {
@@ -27,7 +27,8 @@ enum ConfigRoutes {
         }
     }
 
-    private static let config = Output<DescribedSetting>.object("Config") { o in
+    /// A config in the API and in `apus configs describe --json`.
+    package static let config = Output<DescribedSetting>.object("Config") { o in
         o.field("name", .string) { $0.name }
         o.field("value", .string.orNull) { $0.value }
         o.field("own", .bool, "Whether the value is set here and not inherited.") { $0.isOwn }
