@@ -28,9 +28,8 @@ enum AclsCommand {
         "list", "List all ACLs, or those that match the options.",
         options: AclOptions.resources + [
             OptionDeclaration(
-                "--principal", value: "TYPE:NAME", repeated: true, "Only ACLs of this principal, such as User:bob."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options)
+                "--principal", value: "TYPE:NAME", repeated: true, "Only ACLs of this principal, such as User:bob.")
+        ] + AdminOutput.options)
 
     private static let addDeclaration = CommandDeclaration(
         "add", "Add ACLs.",
@@ -58,8 +57,7 @@ enum AclsCommand {
             OptionDeclaration(
                 "--server-config", value: "FILE", completion: .files,
                 "The configuration of a node, for super.users and allow.everyone.if.no.acl.found."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options,
+        ] + AdminOutput.options,
         operands: [
             OperandDeclaration("PRINCIPAL", "Such as User:bob, Group:ops or Role:support."),
             OperandDeclaration("OPERATION", "Such as read, write, describe, alter-configs."),

@@ -32,7 +32,6 @@ enum LogDirsCommand {
 
     /// The maximum number of partitions in a message.
     private static let namedMax = 5
-    private static let common = [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options
     private static let directory = OperandDeclaration("DIRECTORY", "The path, as in 'apus log-dirs describe'.")
     private static let brokerOption = OptionDeclaration("--broker", value: "ID", required: true, "The broker.")
     private static let noWait = OptionDeclaration.flag("--no-wait", "Do not wait until the replicas have moved.")
@@ -45,7 +44,7 @@ enum LogDirsCommand {
             OptionDeclaration("--broker-list", value: "ID,...", "Only these brokers."),
             OptionDeclaration("--topic-list", value: "NAME,...", "Count and list only the replicas of these topics."),
             .flag("--replicas", "List the replicas, and the copies of those that are moving."),
-        ] + LogDirsCommand.common,
+        ] + AdminOutput.options,
         exclusive: [["--broker", "--broker-list"]])
 
     private static let moveDeclaration = CommandDeclaration(
@@ -57,7 +56,7 @@ enum LogDirsCommand {
         options: [
             LogDirsCommand.brokerOption,
             OptionDeclaration("--to", value: "DIRECTORY", required: true, "The log directory."), LogDirsCommand.noWait,
-        ] + LogDirsCommand.common,
+        ] + AdminOutput.options,
         operands: [OperandDeclaration("PARTITION", repeated: true, "A topic and an index, such as orders-0.")])
 
     private static let emptyDeclaration = CommandDeclaration(
@@ -69,13 +68,13 @@ enum LogDirsCommand {
         options: [
             LogDirsCommand.brokerOption, LogDirsCommand.noWait, .flag("--dry-run", "Only show the moves."),
             .flag("--keep-metadata-log", "Also if the metadata log stays in the directory, which you must then keep."),
-        ] + LogDirsCommand.common,
+        ] + AdminOutput.options,
         operands: [LogDirsCommand.directory])
 
     private static func cordonDeclaration(_ name: String, _ summary: String) -> CommandDeclaration {
         CommandDeclaration(
             name, summary, discussion: "It changes the broker's dynamic config cordoned.log.dirs.",
-            options: [self.brokerOption] + self.common, operands: [self.directory])
+            options: [self.brokerOption] + AdminOutput.options, operands: [self.directory])
     }
 
     private static func describe(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {

@@ -26,11 +26,9 @@ enum QuorumCommand {
             ])
     }
 
-    private static let options = [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options
-
     private static let describeDeclaration = CommandDeclaration(
         "describe", "Show the leader, the voters and the observers.",
-        discussion: "'Lag' is the number of records of the leader that a node lacks.", options: QuorumCommand.options)
+        discussion: "'Lag' is the number of records of the leader that a node lacks.", options: AdminOutput.options)
 
     private static let addDeclaration = CommandDeclaration(
         "add", "Make a running controller a voter.",
@@ -45,7 +43,7 @@ enum QuorumCommand {
             OptionDeclaration(
                 "--endpoint", value: "HOST:PORT",
                 "Where the other nodes reach its controller listener; default: its advertised address."),
-        ] + QuorumCommand.options,
+        ] + AdminOutput.options,
         operands: [OperandDeclaration("NODE", required: false, "The node id of an observer.")])
 
     private static let removeDeclaration = CommandDeclaration(
@@ -56,13 +54,13 @@ enum QuorumCommand {
             """,
         options: [
             OptionDeclaration("--directory-id", value: "ID", "Remove the voter only if it has this directory id.")
-        ] + QuorumCommand.options,
+        ] + AdminOutput.options,
         operands: [OperandDeclaration("NODE", "The node id of a voter.")])
 
     private static let unregisterDeclaration = CommandDeclaration(
         "unregister", "Forget a stopped controller that has left the quorum.",
         discussion: "While it is registered, the cluster uses nothing that its release lacks.",
-        options: QuorumCommand.options, operands: [OperandDeclaration("NODE", "The node id of the controller.")])
+        options: AdminOutput.options, operands: [OperandDeclaration("NODE", "The node id of the controller.")])
 
     private static func describe(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let quorum = try ClientSession.administer(parsed) { try await $0.describeQuorum() }

@@ -49,7 +49,7 @@ enum QuotasCommand {
 
     private static let listDeclaration = CommandDeclaration(
         "list", "List all quotas.",
-        options: [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options)
+        options: AdminOutput.options)
 
     private static let setDeclaration = CommandDeclaration(
         "set", "Set the quotas of a user, a client id, both, or an IP address.", discussion: Self.keys,

@@ -23,7 +23,6 @@ enum BalancerCommand {
             ])
     }
 
-    static let options = [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options
     /// The maximum number of rows in a table. JSON has all.
     private static let rowsMax = 100
 
@@ -32,14 +31,14 @@ enum BalancerCommand {
         discussion: "Running reassignments count as done. The plan is the same in every mode.",
         options: [
             OptionDeclaration("--decommission", value: "ID,...", "Plan as if these brokers were decommissioned.")
-        ] + BalancerCommand.options)
+        ] + AdminOutput.options)
 
     private static let statusDeclaration = CommandDeclaration(
         "status", "Show the mode, the running and waiting moves, and the time left.",
         options: [
             OptionDeclaration(
                 "--sample", value: "SECONDS", "How long to watch running moves for stalled ones; default: 2.")
-        ] + BalancerCommand.options)
+        ] + AdminOutput.options)
 
     /// The options of `set` that take a number, with their configs.
     private static let numbers: [(option: OptionDeclaration, config: String)] = [
@@ -60,7 +59,7 @@ enum BalancerCommand {
             OptionDeclaration(
                 "--mode", value: "MODE", completion: .choices(BalancerConfiguration.Mode.allCases.map(\.rawValue)),
                 "When replicas move by themselves: apus.balancer.mode.")
-        ] + BalancerCommand.numbers.map(\.option) + BalancerCommand.options,
+        ] + BalancerCommand.numbers.map(\.option) + AdminOutput.options,
         examples: ["apus balancer set --mode continuous --dead-after 1h"])
 
     private static func plan(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {

@@ -37,7 +37,7 @@ enum BrokersCommand {
             State is 'active', 'down', 'decommissioning' (it still has replicas), 'decommissioned' (it is empty) or \
             'unregistered' (only partitions or apus.brokers.decommissioned name it).
             """,
-        options: BalancerCommand.options)
+        options: AdminOutput.options)
 
     private static let decommissionDeclaration = CommandDeclaration(
         "decommission", "Move all replicas off brokers, and keep them off.",
@@ -49,18 +49,18 @@ enum BrokersCommand {
         options: [
             .flag("--no-wait", "Do not wait until the brokers are empty."),
             .flag("--force", "Do not refuse. Partitions may lose a zone; replicas that have no place stay."),
-        ] + BalancerCommand.options,
+        ] + AdminOutput.options,
         operands: [OperandDeclaration("ID", repeated: true, "The ids of the brokers. Name all that will leave.")])
 
     private static let recommissionDeclaration = CommandDeclaration(
         "recommission", "Undo the decommission of a broker.",
         discussion: "Running moves are finished. If the balancer is on, it fills the broker again.",
-        options: BalancerCommand.options, operands: [BrokersCommand.operand])
+        options: AdminOutput.options, operands: [BrokersCommand.operand])
 
     private static let unregisterDeclaration = CommandDeclaration(
         "unregister", "Remove a stopped, empty broker from the cluster.",
         discussion: "The command refuses while the broker runs or has replicas, also of internal topics.",
-        options: BalancerCommand.options, operands: [BrokersCommand.operand])
+        options: AdminOutput.options, operands: [BrokersCommand.operand])
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let sample = try ClientSession.administer(parsed) {

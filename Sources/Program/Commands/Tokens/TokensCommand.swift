@@ -41,26 +41,23 @@ enum TokensCommand {
             OptionDeclaration(
                 "--max-life-time-period", value: "MS",
                 "How long the token can be renewed, in milliseconds; default: delegation.token.max.lifetime.ms."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options)
+        ] + AdminOutput.options)
 
     private static let listDeclaration = CommandDeclaration(
         "list", "List the tokens that you may see, without their HMACs.",
         options: [
             OptionDeclaration(
                 "--owner-principal", value: "TYPE:NAME", repeated: true,
-                "Only tokens that this principal owns or can renew."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options)
+                "Only tokens that this principal owns or can renew.")
+        ] + AdminOutput.options)
 
     private static let renewDeclaration = CommandDeclaration(
         "renew", "Extend the validity of a token.",
         options: [
             OptionDeclaration(
                 "--renew-time-period", value: "MS",
-                "The validity from now, in milliseconds; default: delegation.token.expiry.time.ms."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options, operands: [Self.idOperand])
+                "The validity from now, in milliseconds; default: delegation.token.expiry.time.ms.")
+        ] + AdminOutput.options, operands: [Self.idOperand])
 
     private static let expireDeclaration = CommandDeclaration(
         "expire", "Remove a token, or let it expire earlier.",
@@ -71,9 +68,8 @@ enum TokensCommand {
         options: [
             OptionDeclaration(
                 "--expiry-time-period", value: "MS",
-                "The validity from now, in milliseconds; default: the token is removed."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options, operands: [Self.idOperand])
+                "The validity from now, in milliseconds; default: the token is removed.")
+        ] + AdminOutput.options, operands: [Self.idOperand])
 
     private static let idOperand = OperandDeclaration("ID", "The id of the token; see 'apus tokens list'.")
 

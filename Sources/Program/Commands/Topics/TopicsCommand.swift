@@ -41,8 +41,7 @@ enum TopicsCommand {
                 "A config of the topic, such as min.insync.replicas=2 or retention.ms=7d."),
             .flag("--if-not-exists", "Succeed if the topic already exists."),
             .flag("--validate-only", "Only validate the request."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options,
+        ] + AdminOutput.options,
         exclusive: [["--replica-assignment", "--partitions"], ["--replica-assignment", "--replication-factor"]],
         examples: ["apus topics create --topic orders --partitions 12 --replication-factor 3 -c min.insync.replicas=2"])
 
@@ -53,9 +52,7 @@ enum TopicsCommand {
         "list", "List topics.",
         options: [
             TopicsCommand.selectionOption, .flag("--exclude-internal", "Exclude internal topics."),
-            ClientSession.jsonOption,
-            ClientSession.timeoutOption,
-        ] + ClientSession.options)
+        ] + AdminOutput.options)
 
     private static let describeDeclaration = CommandDeclaration(
         "describe", "Show partitions, leaders and replicas.",
@@ -81,8 +78,7 @@ enum TopicsCommand {
             .flag("--unavailable-partitions", "Only partitions without a leader."),
             .flag("--at-zone-risk", "Only partitions that would reject acks=all after the loss of a zone."),
             .flag("--offsets", "Show the earliest and latest offset of each partition."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options,
+        ] + AdminOutput.options,
         exclusive: [["--topic", "--topic-id"]])
 
     private static let alterDeclaration = CommandDeclaration(

@@ -29,8 +29,7 @@ enum TransactionsCommand {
                 "Only ids in this state; default: all."),
             OptionDeclaration(
                 "--longer-than", value: "SECONDS", "Only transactions that have been open for longer than this."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options)
+        ] + AdminOutput.options)
 
     private static let states = [
         "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort",
@@ -46,8 +45,7 @@ enum TransactionsCommand {
             OptionDeclaration("--transactional-id", value: "ID", "The transactional id of a producer."),
             OptionDeclaration("--topic", short: "-t", value: "NAME", "The topic of the partition."),
             OptionDeclaration("--partition", short: "-p", value: "NUMBER", "The partition; default: 0."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options)
+        ] + AdminOutput.options)
 
     private static let abortDeclaration = CommandDeclaration(
         "abort", "Abort a hanging transaction in one partition.",
@@ -60,8 +58,7 @@ enum TransactionsCommand {
             OptionDeclaration("--partition", short: "-p", value: "NUMBER", required: true, "The partition."),
             OptionDeclaration(
                 "--start-offset", value: "OFFSET", required: true, "The start offset of the transaction."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options,
+        ] + AdminOutput.options,
         examples: ["apus transactions abort --topic orders --partition 3 --start-offset 1200"])
 
     // MARK: - Ids

@@ -30,7 +30,7 @@ enum ZonesCommand {
             State is 'leads', 'drained' (leads no partitions) or 'draining' (leaders are moving). 'At risk' \
             is the number of partitions that would reject acks=all after the loss of the zone.
             """,
-        options: [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options)
+        options: AdminOutput.options)
 
     private static let drainDeclaration = CommandDeclaration(
         "drain", "Move all leaders out of a zone, and keep them out.",
@@ -40,9 +40,8 @@ enum ZonesCommand {
             leader moves as soon as there is one. The command lists these partitions and exits with 1.
             """,
         options: [
-            .flag("--no-wait", "Do not wait until the leaders have moved."), ClientSession.jsonOption,
-            ClientSession.timeoutOption,
-        ] + ClientSession.options,
+            .flag("--no-wait", "Do not wait until the leaders have moved.")
+        ] + AdminOutput.options,
         operands: [ZonesCommand.zone])
 
     private static let restoreDeclaration = CommandDeclaration(
@@ -51,7 +50,7 @@ enum ZonesCommand {
             Leaders return to their preferred replicas immediately or, if auto.leader.rebalance.enable is false, at \
             the next preferred election.
             """,
-        options: [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options,
+        options: AdminOutput.options,
         operands: [ZonesCommand.zone])
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {

@@ -51,7 +51,9 @@ struct ResourceField: Sendable {
         case .user:
             return [
                 Self("mechanisms", .list(.choice(Self.mechanisms)), or: JSONValue(words: Self.mechanisms)),
-                Self("iterations", .integer(4096...16_384)),
+                Self(
+                    "iterations",
+                    .integer(Int64(ScramUser.iterations.lowerBound)...Int64(ScramUser.iterations.upperBound))),
             ]
         case .quota:
             let types: [String] = ClientQuota.parts.map { $0.key }
