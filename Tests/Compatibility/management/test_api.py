@@ -13,6 +13,7 @@ import urllib.parse
 import interfaces
 import pytest
 from cluster import PATIENCE, ROOT, paused, wait_until
+from command_line import Shell
 from confluent_kafka import Consumer, Producer, TopicPartition
 from managed import Client, managed_cluster
 from proxy import is_proxied
@@ -264,6 +265,26 @@ def test_users_tokens_accounts_and_why_access_is_denied(cluster, api):
     api("PUT", "address-lists", {}, account="acme")
     api("DELETE", "users", name="acme")
     assert (api.list("tokens"), api.list("address-lists"), api.request("DELETE", "users", name="acme")[0]) == ([], [], 404)
+
+
+def test_a_quota_is_the_same_in_the_command_the_api_and_an_export(cluster, api, tmp_path):
+    shell = Shell(cluster.program, "-b", cluster.plain.split(",")[0], "--command-config", cluster.client_file())
+    values = {"producer_byte_rate": 1024, "request_percentage": 12.5}
+    quota = {"user": "quentin", "client_id": None, "ip": None, "defaults": ["client_id"], "values": values}
+    assert shell.json("quotas set --user quentin --default-client producer_byte_rate=1KiB request_percentage=12.5") == quota
+    listed = shell.json("quotas list")
+    assert listed == api.list("quotas") == [quota]
+    shell.run("export --kind Quota", tmp_path / "export")
+    assert (tmp_path / "export/quotas.yaml").read_text().splitlines() == [
+        "---", "kind: Quota", "user: quentin", "defaults: [client_id]", *(f"{key}: {value}" for key, value in values.items())]
+
+    # What the command prints, the API accepts.
+    removal = shell.json("quotas remove --user quentin --default-client", *values)
+    assert api.list("quotas") == []
+    api("PATCH", "quotas", listed[0])
+    assert shell.json("quotas list") == listed
+    api("PATCH", "quotas", removal)
+    assert shell.json("quotas list") == []
 
 
 def test_quotas_balancer_quorum_and_features(api):
