@@ -92,7 +92,8 @@ package struct SchemaParser {
             case "entity": field.entityType = String(try words.next("an entity type"))
             case "ignorable": field.isIgnorable = true
             case "mapkey": field.isMapKey = true
-            case "inflexible" where field.type == .string || field.type == .bytes: field.isInflexible = true
+            case "inflexible" where type == .string || type == .bytes: field.isInflexible = true
+            case "inflexible": throw words.error("only a string or bytes field can be inflexible")
             default: throw words.error("unknown attribute \(word)")
             }
         }
