@@ -24,7 +24,7 @@ extension ByteReader {
         return try self.readElements(count: count, version: version, flexible: flexible)
     }
 
-    /// Reads an array within the limits of `readArrayCount`. Null is nil if `version` allows it, as `nullable` says.
+    /// Reads an array within the limits of `readArrayCount`. Null is nil if `nullable`, and an error otherwise.
     mutating func readNullableArray<Element: ArrayElement>(
         elementSizeMin: Int, version: Int16, flexible: Bool, nullable: Bool = true
     ) throws(DecodeError) -> [Element]? {
@@ -61,7 +61,7 @@ extension ByteWriter {
         }
     }
 
-    /// Writes nil as null if `version` allows it, as `nullable` says, and otherwise as an empty array.
+    /// Writes nil as null if `nullable`, and otherwise as an empty array.
     mutating func writeNullableArray(
         _ elements: [some ArrayElement]?, version: Int16, flexible: Bool, nullable: Bool = true
     ) {

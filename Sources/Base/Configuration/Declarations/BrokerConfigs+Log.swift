@@ -1,5 +1,5 @@
 extension BrokerConfigs {
-    /// Logs. `TopicConfigs` declares the defaults of topic configs, unless they exist in several units.
+    /// Logs. `TopicConfigs` declares each broker config that is the only default of a topic config.
     static let log: [ConfigKey] = [
         ConfigKey(
             "log.dir", .list, "/tmp/kafka-logs", valid: .list(emptyAllowed: false), .high,

@@ -37,7 +37,7 @@ struct TopicConfig: Sendable {
         }
     }
 
-    /// Declares a config that its users read from the topic's own configs.
+    /// Declares a config without a property. Code that needs it reads the topic's own configs.
     init(
         _ name: String, _ type: ConfigType, _ defaultText: String?, valid validator: ConfigValidator = .any,
         importance: ConfigImportance = .medium, broker: BrokerDefault = .absent, isInternal: Bool = false,

@@ -3,7 +3,8 @@
 /// The names have the units. As in Kafka, `Int64.max` milliseconds or records mean "never", and -1 bytes or
 /// milliseconds of retention mean "no limit". The initial values are the defaults of the configs; see `TopicConfigs`.
 package struct TopicConfiguration: Hashable, Sendable {
-    /// What the configs say about the logs. The broker adds what follows from the metadata, and the local retention.
+    /// Only `storage` and the properties that `TopicConfigs` names are set here. `TopicPolicies` sets the others, such as
+    /// `isDurable` and the local retention.
     package var log = LogConfiguration()
     package var compressionType = CompressionType.producer
     package var compressionGzipLevel = -1

@@ -69,7 +69,7 @@ package enum ExactJSON: Hashable, Sendable {
     /// Nil for a number with a fraction or an exponent, or beyond 64 bits.
     package var integer: Int64? { if case .number(let digits) = self { Int64(digits) } else { nil } }
 
-    /// Nil for a number beyond the range of the type.
+    /// A number, or the string `NaN`, `Infinity` or `-Infinity`. Nil for a number beyond the range of the type.
     func number<Number: FloatingPoint & LosslessStringConvertible>(as _: Number.Type) -> Number? {
         switch self {
         case .number(let digits): Number(digits).flatMap { $0.isFinite ? $0 : nil }

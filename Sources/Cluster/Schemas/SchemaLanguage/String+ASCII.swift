@@ -1,5 +1,5 @@
 extension String {
-    /// All names of Avro and Protobuf are. Comparing other text as a `String` can take quadratic time.
+    /// Valid names of Avro and Protobuf are ASCII. Comparing other text as a `String` can take quadratic time.
     var isASCII: Bool { self.utf8.allSatisfy { $0 < 0x80 } }
 
     /// The parts between the dots, with empty ones.

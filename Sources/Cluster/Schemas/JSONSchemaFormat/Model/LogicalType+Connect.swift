@@ -1,7 +1,7 @@
 import Core
 
 // Connect's converter writes the name of a logical type as the `title` of a schema. A decimal is its unscaled bytes in
-// Base64. One of a variable scale is an object with the `scale`, and with those bytes as its `value`.
+// Base64. A decimal of variable scale is an object with the `scale`, and with those bytes as its `value`.
 
 extension LogicalType {
     /// More than the JSON of the longest decimal takes.
