@@ -82,12 +82,11 @@ struct FileEncodingTests {
             listener: listener, mechanism: "PLAIN", className: "PlainLoginModule", file: LoginFile())?.users
     }
 
-    @Test("a user of PLAIN in UTF-8 needs escapes", arguments: [#"user_uta="geheimß""#, #"user_jö="geheim""#])
-    func ambiguousUsers(options: String) throws {
-        let error = #expect(throws: ConfigurationError.self) { try self.users(options) }
-        let message = try #require(error?.message)
-        #expect(message.contains("is saved as UTF-8") && !message.contains("geheim"))
-        #expect(try self.users(#"user_j\u00f6="\u00fc""#) == ["jö": "ü"])
+    @Test(
+        "a user of PLAIN is the same in UTF-8 and with escapes",
+        arguments: [#"user_jö="ü""#, #"user_j\u00f6="\u00fc""#])
+    func plainUsers(options: String) throws {
+        #expect(try self.users(options) == ["jö": "ü"])
     }
 
     @Test("a JAAS file is UTF-8, and has the system properties of Java")

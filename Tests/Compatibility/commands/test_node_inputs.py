@@ -66,11 +66,16 @@ def test_a_pkcs12_key_has_the_certificate_with_its_id(apus, tmp_path):
 
 
 @pytest.fixture(scope="module")
-def umlauts(apus, tmp_path_factory):
-    """`uta` has the password grüße, and `java` what Kafka reads if a file has that password in UTF-8."""
-    users = r'user_uta="gr\u00fc\u00dfe" user_java="gr\u00c3\u00bc\u00c3\u009fe"'
+def umlauts_folder(tmp_path_factory):
+    return tmp_path_factory.mktemp("umlauts")
+
+
+@pytest.fixture(scope="module")
+def umlauts(apus, umlauts_folder):
+    """A node whose file is UTF-8. `java` has the password that Java reads from the line of `uta`."""
+    users = r'user_uta="grüße" user_java="gr\u00c3\u00bc\u00c3\u009fe"'
     lines = ["sasl.enabled.mechanisms=PLAIN", f"listener.name.sasl_plaintext.plain.sasl.jaas.config={PLAIN} {users};"]
-    with serving(secured_node(apus, tmp_path_factory.mktemp("umlauts"), "SASL_PLAINTEXT", lines)) as node:
+    with serving(secured_node(apus, umlauts_folder, "SASL_PLAINTEXT", lines)) as node:
         yield node
 
 
@@ -79,17 +84,18 @@ def login_file(folder, user, password):
                        f'sasl.jaas.config={PLAIN} username="{user}" password="{password}";')
 
 
-def test_a_password_in_utf8_has_one_reading(umlauts, tmp_path):
+def test_a_password_in_utf8_has_one_reading(umlauts, umlauts_folder, tmp_path):
     for password, answer in [("grüße", b""), ("grüße".encode().decode("latin-1"), None), ("grusse", None)]:
         raw = Raw(umlauts.port + 2)
         raw.handshake("PLAIN", 0)
         raw.send(f"\0uta\0{password}".encode())
         assert raw.receive() == answer
+    wait_until(lambda: "write escapes in it" in (umlauts_folder / "server.log").read_text(), 5, "the remedy is logged")
     for user, password in [("uta", "grüße"), ("java", r"gr\u00c3\u00bc\u00c3\u009fe")]:
         out = command(umlauts, "topics", "list", "--command-config", login_file(tmp_path, user, password), offset=2)
         assert out.returncode == 0, out.stderr
     out = command(umlauts, "topics", "list", "--command-config", login_file(tmp_path, "java", "grüße"), offset=2)
-    assert out.returncode == 1 and b"Invalid username or password" in out.stderr and b"write its reading" in out.stderr
+    assert out.returncode == 1 and b"Invalid username or password" in out.stderr and b"escape each byte" in out.stderr
 
 
 @pytest.mark.long

@@ -53,16 +53,10 @@ package struct Property: Hashable, Sendable {
     package var key: String
     package var value: String
     package var origin: PropertyOrigin
-    /// The reading of a value in UTF-8 that was not chosen; nil if there is only one.
-    package var otherReading: Reading?
+    /// What an editor shows, if the value was saved as UTF-8 and is read as ISO-8859-1.
+    package var unicodeValue: String?
     /// If the value has come from config providers: their configs, and this property with its variables.
     package var unresolved: [Property] = []
-
-    package enum Reading: Hashable, Sendable {
-        /// As ISO-8859-1.
-        case java
-        case unicode(String)
-    }
 
     package init(key: String, value: String, origin: PropertyOrigin) {
         self.key = key

@@ -17,9 +17,8 @@ extension Property {
             }.joined(separator: ",")
         } else if unicode.contains("${") || Self.keepsUnicode(self.key) {
             chosen.value = unicode
-            chosen.otherReading = .java
         } else {
-            chosen.otherReading = .unicode(unicode)
+            chosen.unicodeValue = unicode
         }
         return chosen
     }

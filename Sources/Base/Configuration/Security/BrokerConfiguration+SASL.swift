@@ -35,14 +35,6 @@ extension BrokerConfiguration {
                     .unsupported, "\(self.layers.origin(key)): \(key): expected the class \(className) for \(mechanism)"
                 )
             }
-            let areUsersASCII = module.users.allSatisfy { ($0.key + $0.value).allSatisfy(\.isASCII) }
-            guard areUsersASCII || self.layers.properties[key]?.otherReading != .java else {
-                throw ConfigurationError(
-                    .invalidValue,
-                    "\(self.layers.origin(key)): \(key): a user or password is saved as UTF-8, which Java reads as other "
-                        + #"characters; write what clients send with escapes: \u00fc for ü, or \u00c3\u00bc if "#
-                        + "Java clients have ü in a properties file in UTF-8")
-            }
             return module
         }
         let section = file.sections["\(listener.name.lowercased()).KafkaServer"] ?? file.sections["KafkaServer"]

@@ -3,16 +3,6 @@ import Testing
 
 @Suite("PLAIN")
 struct PlainTests {
-    @Test("a password has one spelling")
-    func spellings() {
-        let users = ["jö\0ü", "jÃ¶\0Ã¼", "jö\0Ã¼"].map { token -> String? in
-            var exchange = ServerExchange.plain(PlainPasswords(["jö": "ü"]))
-            guard case .success(let user, _) = exchange.receive([0] + token.utf8) else { return nil }
-            return user.name
-        }
-        #expect(users == ["jö", nil, nil])
-    }
-
     private let passwords = PlainPasswords(["alice": "secret", " bob ": "ä b", "carol": "", "Kim": "secret"])
 
     init() throws {
@@ -22,6 +12,11 @@ struct PlainTests {
     private func receive(_ token: String) -> ServerStep {
         var exchange = ServerExchange.plain(self.passwords)
         return exchange.receive(Array(token.utf8))
+    }
+
+    private func failure(_ token: String) -> LoginFailure? {
+        guard case .failure(let failure) = self.receive(token) else { return nil }
+        return failure
     }
 
     @Test("the correct password authenticates the user", arguments: ["alice", " bob "])
@@ -34,11 +29,18 @@ struct PlainTests {
     @Test(
         "a wrong password and an unknown user get the same error",
         arguments: [
-            "\0alice\0wrong", "\0alice\0secre", "\0alice\0secret2", "\0eve\0secret", "\0bob\0ä b", "\0alice \0secret",
+            "\0alice\0wrong", "\0alice\0secre", "\0alice\0secret2", "\0eve\0secret", "\0bob\0a b", "\0alice \0secret",
         ])
     func wrongPassword(token: String) {
         let text = "Authentication failed: Invalid username or password"
         #expect(self.receive(token) == .failure(LoginFailure(text, answer: text)))
+    }
+
+    @Test("only the log names the encoding as a possible cause", arguments: ["\0 bob \0Ã¤ b", "\0bob\0ä b"])
+    func misreadPassword(token: String) throws {
+        let failure = try #require(self.failure(token))
+        #expect(failure.answer == "Authentication failed: Invalid username or password")
+        #expect(failure.description.hasSuffix(#"write escapes in it: \u00fc for ü"#))
     }
 
     @Test("a name with other bytes is another user, even if the strings are equal")
@@ -47,7 +49,7 @@ struct PlainTests {
         let name = "\u{212A}im"
         #expect(name == "Kim")
         let text = "Authentication failed: Invalid username or password"
-        #expect(self.receive("\0\(name)\0secret") == .failure(LoginFailure(text, answer: text)))
+        #expect(self.failure("\0\(name)\0secret")?.answer == text)
         #expect(self.receive("\0Kim\0secret") == .success(LoggedIn(name: "Kim"), []))
     }
 

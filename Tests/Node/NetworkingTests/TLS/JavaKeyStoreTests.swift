@@ -35,7 +35,7 @@ struct JavaKeyStoreTests {
 
     @Test("a password is tried once, and the error tells how Java may have read it")
     func encoding() throws {
-        #expect(try self.load("key-latin1.jks", "grüße").hasSuffix(#"write its reading: \u00c3\u00bc for ü"#))
+        #expect(try self.load("key-latin1.jks", "grüße").hasSuffix(#"escape each byte: \u00c3\u00bc for ü"#))
         #expect(try self.load("key-latin1.jks", "gr\u{c3}\u{bc}\u{c3}\u{9f}e") == "CN=node")
     }
 

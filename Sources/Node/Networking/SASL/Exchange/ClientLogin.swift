@@ -56,7 +56,7 @@ package final class ClientLogin: Sendable, CustomStringConvertible {
 
     /// Ends the error for a rejected password that is not ASCII.
     static let encodingAdvice =
-        #"; if Java has read the password from a properties file in UTF-8, write its reading: \u00c3\u00bc for ü"#
+        #"; if Java took this password from a properties file in UTF-8, escape each byte: \u00c3\u00bc for ü"#
 
     /// Whether the user and the password are the same in UTF-8 and ISO-8859-1.
     var isASCII: Bool {

@@ -69,17 +69,18 @@ package struct PlainPasswords: Sendable, CustomStringConvertible {
             }
         }
         if result == SASL_OK, let user = finding.user { return .success(LoggedIn(name: user), []) }
-        return .failure(Self.failure(result, finding))
+        return .failure(Self.failure(result, finding, token: token))
     }
 
     /// The error messages of Kafka. They do not reveal whether the user exists.
-    private static func failure(_ result: Int32, _ finding: Finding) -> LoginFailure {
+    private static func failure(_ result: Int32, _ finding: Finding, token: [UInt8]) -> LoginFailure {
         if finding.user != nil {
             let text = "Authentication failed: Client requested an authorization id that is different from username"
             return LoginFailure(text, answer: text)
         }
         if result == SASL_BADPROT || finding.isEmpty { return LoginFailure("invalid PLAIN token") }
         let text = "Authentication failed: Invalid username or password"
-        return LoginFailure(text, answer: text)
+        let advice = #"; a Java client misreads a properties file in UTF-8, so write escapes in it: \u00fc for ü"#
+        return LoginFailure(token.allSatisfy(Unicode.ASCII.isASCII) ? text : text + advice, answer: text)
     }
 }
