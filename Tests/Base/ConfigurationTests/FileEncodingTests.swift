@@ -92,10 +92,10 @@ struct FileEncodingTests {
     @Test("a JAAS file is UTF-8, and has the system properties of Java")
     func loginFile() throws {
         let bytes = Self.mark + Array("KafkaServer {\r\n\(Self.plain) a=\"ü\" b=\"${x}/${y}\"\r\n;};".utf8)
-        #expect(throws: ConfigurationError(.unreadableFile, "")) {
-            try LoginFile(bytes: bytes + [0xFC], javaOptions: "")
-        }
-        let file = try LoginFile(bytes: bytes, javaOptions: "-Dx=1")
+        let latin1: [UInt8] = Array("KafkaServer {\(Self.plain) a=\"".utf8) + [0xFC] + Array("\";};".utf8)
+        #expect(throws: ConfigurationError(.unreadableFile, "")) { try LoginFile(bytes: latin1, javaOptions: "") }
+        let comment: [UInt8] = Array("\n// ".utf8) + [0xFC, 0x0A]
+        let file = try LoginFile(bytes: bytes + comment, javaOptions: "-Dx=1")
         #expect(file.sections["KafkaServer"]?.map(\.options) == [["a": "ü", "b": "1/${y}"]])
         for path in ["/a", "=/a", "file:/a", "=file:///a"] {
             #expect(LoginFile.path(in: "-Djava.security.auth.login.config=\(path)") == "/a")

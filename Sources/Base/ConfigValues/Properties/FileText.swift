@@ -39,7 +39,7 @@ package enum FileText {
     }
 
     /// UTF-16 would otherwise pass for text with a zero after each letter.
-    static func requireNoZeros(_ bytes: [UInt8], file: String) throws(ConfigurationError) {
+    package static func requireNoZeros(_ bytes: [UInt8], file: String) throws(ConfigurationError) {
         guard bytes.contains(0) else { return }
         throw ConfigurationError(.unreadableFile, "\(file) has zero bytes, as in UTF-16; save it as UTF-8")
     }

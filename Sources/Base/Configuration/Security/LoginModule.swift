@@ -97,7 +97,13 @@ package struct LoginFile: Hashable, Sendable {
 
     /// Parses a file. Java reads it as UTF-8, and replaces `${name}` in values by the system property of that name.
     package init(bytes: [UInt8], javaOptions: String) throws(ConfigurationError) {
-        try self.init(FileText.decode(bytes, file: "the JAAS file"))
+        try FileText.requireNoZeros(bytes, file: "the JAAS file")
+        // As in Java, a comment may have bytes that are not UTF-8. In an option they would change a password.
+        try self.init(String(decoding: FileText.withoutMarks(bytes), as: UTF8.self))
+        let options = self.sections.values.joined().flatMap(\.options)
+        guard !options.contains(where: { ($0.key + $0.value).unicodeScalars.contains("\u{FFFD}") }) else {
+            throw ConfigurationError(.unreadableFile, "the JAAS file is not UTF-8 text; save it as UTF-8")
+        }
         self.sections = self.sections.mapValues { modules in
             modules.map { module in
                 var expanded = module
