@@ -37,6 +37,11 @@ struct FolderMove {
         try LocalCluster.check(folder: self.cluster.folder)
         let result = self.replacingPaths(in: bytes)
         let file = self.cluster.propertiesFile(of: node)
+        do throws(ConfigurationError) {
+            try FileText.requireNoZeros(bytes, file: file)
+        } catch {
+            throw LocalClusterError(.folder, error.message)
+        }
         for original in self.formerPaths {
             let taken = self.cluster.nodes.flatMap {
                 Self.dataPaths(in: ClusterFiles.bytes("\(original)/\($0)/server.properties"))

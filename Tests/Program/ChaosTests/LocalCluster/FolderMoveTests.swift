@@ -75,6 +75,20 @@ final class FolderMoveTests {
         #expect(mode as? Int == 0o600)
     }
 
+    @Test("follows the move only once a file in UTF-16 is saved as UTF-8")
+    func wideFile() throws {
+        try self.create("a", [], isOld: false)
+        let copy = try self.copy("a", to: "b")
+        try FileManager.default.removeItem(atPath: "\(self.root)/a")
+        let file = copy.propertiesFile(of: 0)
+        let text = try String(contentsOfFile: file, encoding: .utf8)
+        try text.write(toFile: file, atomically: false, encoding: .utf16)
+        #expect(throws: LocalClusterError(.folder, "")) { try copy.followMove() }
+        try text.write(toFile: file, atomically: false, encoding: .utf8)
+        try copy.followMove()
+        #expect(copy.config("log.dirs", of: 0) == "\(copy.folder)/0/data")
+    }
+
     @Test("gets no new broker from a file in UTF-16 or Latin-1", arguments: [String.Encoding.utf16, .isoLatin1])
     func growth(encoding: String.Encoding) throws {
         try self.create("a", ["ssl.key.password=grüße"], isOld: false)
