@@ -13,13 +13,13 @@ package enum Base64 {
 
     /// Encodes Base64url without padding (RFC 7515).
     package static func encode(url bytes: [UInt8]) -> [UInt8] {
-        self.encode(bytes).filter { $0 != self.padding }.map { letter in
-            switch letter {
-            case UInt8(ascii: "+"): UInt8(ascii: "-")
-            case UInt8(ascii: "/"): UInt8(ascii: "_")
-            default: letter
-            }
+        var text = self.encode(bytes)
+        while text.last == self.padding { text.removeLast() }
+        for index in text.indices {
+            if text[index] == UInt8(ascii: "+") { text[index] = UInt8(ascii: "-") }
+            if text[index] == UInt8(ascii: "/") { text[index] = UInt8(ascii: "_") }
         }
+        return text
     }
 
     /// Returns nil if `text` is not valid Base64.

@@ -62,7 +62,7 @@ extension PartReader {
     private mutating func decoded<Value>(_ decode: ([UInt8]) throws -> Value) throws(DecodeError) -> [Value] {
         var values: [Value] = []
         for text in try [String](from: &self) {
-            guard let bytes = Base64.decode(Array(text.utf8)) else { throw self.unknownLayout }
+            guard let bytes = Base64.decode(text.utf8) else { throw self.unknownLayout }
             do {
                 values.append(try decode(bytes))
             } catch {
