@@ -247,7 +247,7 @@ def write_to_store(lake, topic, value):
     lake.wait(topic, lambda: stored_range(lake, topic) == (0, 1), "the record is uploaded")
 
 
-def check_doubt(lake, topic, first):
+def check_doubt(lake, topic, first, is_doubted):
     """The table goes on, and counts no loss."""
     lake.write(topic, [b"next"])
     lake.await_offsets(topic, {0: 2})
@@ -255,6 +255,9 @@ def check_doubt(lake, topic, first):
     lake.wait(topic, lambda: lake.status(topic).get("rows") == "2", "the status has the commit")
     status = lake.status(topic)
     assert (status["skipped_records"], status["diverged_records"]) == ("0", "0")
+    if not is_doubted:
+        assert status["remark"] is None
+        return
     lake.wait(topic, lambda: "cannot tell" in (lake.status(topic).get("remark") or ""), "the doubt is a remark")
     expected = ("table-loss", f"table '{topic}'", "the table may differ from its topic")
     lake.wait(topic, lambda: expected in [(one["check"], one["subject"], one["value"])
@@ -270,8 +273,8 @@ def test_a_second_restore_counts_no_loss_and_says_what_it_cannot_tell(small_lake
     lake.broker.delete_records(deleted, 0, 1)
     lake.wait(deleted, lambda: stored_range(lake, deleted) == (1, 1), "the store knows the deletion")
     restore(lake, kept)
-    check_doubt(lake, kept, b"first")
-    check_doubt(lake, deleted, b"first")
+    check_doubt(lake, kept, b"first", is_doubted=False)
+    check_doubt(lake, deleted, b"first", is_doubted=True)
 
 
 def test_a_table_goes_on_after_a_second_restore_if_its_last_batch_is_unreadable(small_lake):
@@ -291,5 +294,5 @@ def test_a_table_goes_on_after_a_second_restore_if_its_last_batch_is_unreadable(
         path.write_bytes(path.read_bytes().replace(b"to be damaged", b"is now broken"))
 
     restore(lake, damaged, spoil)
-    check_doubt(lake, damaged, b"to be damaged")
-    check_doubt(lake, missing, b"to be removed")
+    check_doubt(lake, damaged, b"to be damaged", is_doubted=True)
+    check_doubt(lake, missing, b"to be removed", is_doubted=True)

@@ -139,7 +139,7 @@ final class TableBench {
         end.offset += 10
         end.earlier = [TablePosition(offset: 1, epoch: 2)]
         end.abandoned = [TablePosition(offset: 4, epoch: 2)]
-        end.lastBatch = try TableBatch(payload: ByteSlice([0] + [UInt8](repeating: 1, count: 16)))
+        end.lastBatch = TableBatch(offset: 1, epoch: 3, crc: UInt32.max)
         end.gapsEnd = 9
         end.markersEnd = 11
         let range = TableRange(partition: 0, leaderEpoch: 3, start: state.positions[0], end: end)

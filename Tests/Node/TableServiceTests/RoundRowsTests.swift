@@ -105,15 +105,22 @@ import Wire
         #expect(found == [true, false])
     }
 
-    @Test("records that were written after a restore are in doubt after the next one") func rivalLog() throws {
-        var bytes = try self.batch("ab", at: 0)
-        // Makes the leader epoch 131,073.
-        bytes[13] = 2
+    @Test("other records with the same offsets and epoch are reported after a restore", arguments: ["ab", "ax"])
+    func rivalLog(keys: String) throws {
+        func recovered(_ letters: String) throws -> LogChunk {
+            var bytes = try self.batch(letters, at: 0)
+            // Makes the leader epoch 131,073.
+            bytes[13] = 2
+            return self.chunk(bytes)
+        }
         let (before, _) = try self.round(epoch: 131_073)
-        _ = try before.take(self.chunk(bytes), at: 0)
+        _ = try before.take(recovered("ab"), at: 0)
         let (after, _) = try self.round(from: before.ranges[0].end, epoch: 231_073)
+        let isDone = try after.verify(recovered(keys), at: 0)
+        #expect(isDone)
         #expect(after.cursors[0].range?.divergedCount == 0)
-        #expect(after.cursors[0].range?.doubtedCount == 2)
+        let expected: Int64 = keys == "ab" ? 0 : 2
+        #expect(after.cursors[0].range?.doubtedCount == expected)
     }
 
     @Test("a cut finds the rows of its partition from its offset on") func cutRows() throws {

@@ -79,8 +79,11 @@ package struct PartitionCursor: Sendable {
     private let log: Log
     /// If the log loses records below, a transaction that the table has read may get another outcome.
     private var markers: TablePosition?
-    /// The offsets before this round at which the log may have the records of a rival.
-    private var doubtedCount: Int64 = 0
+    private var lastBatch: TableBatch?
+    /// The batch to look up for `verify`. Until then, the cursor neither advances nor has a range.
+    package private(set) var unverified: TableBatch?
+    /// The offsets before this round at which the log may have the records of a rival; nil if there was no reason to check.
+    private var doubtedCount: Int64?
 
     /// The earlier epochs in a position. They are few, because every commit stores them for each partition.
     private static let earlierCountMax = 4
@@ -107,6 +110,7 @@ package struct PartitionCursor: Sendable {
         self.reached = [logStart]
         guard let start else { return }
         self.resume(from: start)
+        if self.divergedCount == 0 { self.lastBatch = start.lastBatch }
         self.checkForRival(since: start)
         // Rows below the cut may have their commit above it, which another truncation can lose.
         if self.cut != nil { self.noteTransaction() }
@@ -115,13 +119,17 @@ package struct PartitionCursor: Sendable {
     /// The next offset to read.
     package var offset: Offset { self.reached[self.reached.count - 1].offset }
 
-    package var isAtEnd: Bool { self.offset >= self.endOffset }
+    /// Where the next chunk begins.
+    package var readOffset: Offset { self.unverified?.offset ?? self.offset }
+
+    package var isAtEnd: Bool { self.unverified == nil && self.offset >= self.endOffset }
 
     /// What to propose; nil if the position stays and nothing is lost.
     package var range: TableRange? {
+        guard self.unverified == nil else { return nil }
         var end = self.reached[self.reached.count - 1]
         if let start = self.start, start.offset == end.offset, start.epoch == end.epoch, self.divergedCount == 0,
-            start.plans == self.log.plans, self.doubtedCount == 0
+            start.plans == self.log.plans, self.doubtedCount == nil
         {
             return nil
         }
@@ -132,6 +140,7 @@ package struct PartitionCursor: Sendable {
         if !end.plans.isEmpty || TablePosition.leapCount(of: self.leaderEpoch) > 0 {
             end.readerEpoch = self.leaderEpoch
         }
+        end.lastBatch = self.lastBatch
         if end.epoch < 0, end.offset > 0 { end.epochMax = self.leaderEpoch }
         if let markers = self.markers, markers.offset > end.offset {
             end.markersEnd = markers.offset
@@ -153,8 +162,21 @@ package struct PartitionCursor: Sendable {
             partition: self.partition, leaderEpoch: self.leaderEpoch, start: self.start, end: end,
             skippedCount: skippedCount, divergedCount: self.isCutExact ? 0 : self.divergedCount)
         proposed.isCut = self.cut != nil
-        proposed.doubtedCount = self.doubtedCount
+        proposed.doubtedCount = self.doubtedCount ?? 0
         return proposed
+    }
+
+    /// Compares `unverified` with what the log has at its offset. Has no effect while that offset is not stable.
+    package mutating func verify(found: TableBatch?) {
+        guard let expected = self.unverified, expected.offset < self.log.stableEnd else { return }
+        self.unverified = nil
+        if found == expected { self.doubtedCount = 0 }
+    }
+
+    /// The round reads this batch next.
+    package mutating func noteBatch(_ batch: TableBatch) {
+        precondition(self.unverified == nil, "the log is verified before it is read")
+        self.lastBatch = TablePosition.leapCount(of: batch.epoch) > 0 ? batch : nil
     }
 
     /// Compaction may have removed records below `end` from the batches that follow.
@@ -273,8 +295,8 @@ package struct PartitionCursor: Sendable {
     }
 
     /// A recovery or a restore can bring the log of a rival that `plans` does not name. Only the epochs before the first leap
-    /// are unique, so the later records are in doubt. The table keeps their rows and reports that, because only the operator
-    /// knows whether a rival has served. Reading them again would repeat all rows.
+    /// are unique, so the later records are in doubt unless the log still has the last batch. They are not read again,
+    /// because compaction also changes a batch, and all rows would then be repeated.
     private mutating func checkForRival(since start: TablePosition) {
         let leapCount: Int32 = TablePosition.leapCount(of: self.leaderEpoch)
         guard start.plans != self.log.plans || TablePosition.leapCount(of: start.readerEpoch) != leapCount else {
@@ -284,7 +306,9 @@ package struct PartitionCursor: Sendable {
         guard !self.log.isCloud, basis.offset > 0, TablePosition.leapCount(of: basis.epoch) > 0 else { return }
         let unique: TablePosition? = self.history.first { TablePosition.leapCount(of: $0.epoch) == 0 }
         let uniqueEnd: Offset = unique?.offset ?? Offset(0)
-        self.doubtedCount = max(basis.offset - uniqueEnd, 1)
+        let count: Int64 = basis.offset - uniqueEnd
+        self.doubtedCount = max(count, 1)
+        if let batch = self.lastBatch, self.log.offsets.contains(batch.offset) { self.unverified = batch }
     }
 
     private static func lostCount(from shared: TablePosition, to end: TablePosition) -> Int64 {

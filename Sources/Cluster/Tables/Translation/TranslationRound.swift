@@ -5,7 +5,7 @@ package import Core
 /// | After | Next step |
 /// |---|---|
 /// | the start, or the end of a chunk | read the next chunk; commit if none is left, or a limit is reached |
-/// | a read | translate the chunk |
+/// | a read | translate the chunk; verify it instead if the cursor has an unverified batch |
 /// | a record that needs a schema or columns | get them, and translate the rest of the chunk |
 /// | a problem of one partition | go on with the next partition |
 /// | a disk, store or registry that does not respond | commit what was read |
@@ -15,6 +15,8 @@ package struct TranslationRound: Sendable {
         case chunkRead(byteCount: Int)
         case readRefused(ErrorCode)
         case readTimedOut
+        /// Not `isDone` while the offset of the batch is not stable.
+        case verified(isDone: Bool)
         /// `awaitsLatest` if a record needs the newest schema of the topic's subject, which has none.
         case translated(Stop, awaitsLatest: Bool = false)
         case registryRead
@@ -36,6 +38,8 @@ package struct TranslationRound: Sendable {
     /// An index is that of a cursor.
     package enum Step: Equatable, Sendable {
         case read(index: Int)
+        /// Looks for the cursor's unverified batch in the chunk, which is empty after a refused read.
+        case verify(index: Int)
         case translate(index: Int)
         case readRegistry
         case addColumns(RowShape)
@@ -60,7 +64,7 @@ package struct TranslationRound: Sendable {
     private let hasRegistry: Bool
     private var hasReadRegistry = false
     private var index = 0
-    /// Where the current chunk begins.
+    /// The offset of the current cursor before its last read.
     private var readOffset: Offset = 0
     /// Whether a limit has left records to the next round.
     private var hasMore = false
@@ -87,23 +91,38 @@ package struct TranslationRound: Sendable {
         self.hasWaited ? min(stableOffset, self.schemaWait?.ends[partition] ?? 0) : stableOffset
     }
 
-    /// The round has no cursor for this partition.
+    /// The round leaves this partition out.
     package mutating func noteUnready(_ partition: PartitionIndex) {
         self.cause = "partition \(partition) is not ready on its leader"
     }
 
     /// - Parameter cursors: as the last step has left them.
     package mutating func step(after event: Event, cursors: [PartitionCursor], now: Instant) -> Step {
-        var place: String { "offset \(cursors[self.index].offset) of partition \(cursors[self.index].partition)" }
+        var cursor: PartitionCursor { cursors[self.index] }
+        var place: String { "offset \(cursor.readOffset) of partition \(cursor.partition)" }
         switch event {
         case .began: return self.read(cursors)
         case .chunkRead(let byteCount):
             self.readBytes += byteCount
-            return .translate(index: self.index)
-        case .readRefused(let code): return self.leavePartition("\(place) cannot be read: \(code)", cursors)
+            return cursor.unverified == nil ? .translate(index: self.index) : .verify(index: self.index)
+        case .readRefused(let code):
+            // The table needs no rows from an unverified batch, and damage may last. So the batch counts as missing.
+            let isDamage: Bool = code == ErrorCode.corruptMessage || code == ErrorCode.kafkaStorageError
+            if isDamage, cursor.unverified != nil { return .verify(index: self.index) }
+            return self.leavePartition("\(place) cannot be read: \(code)", cursors)
         case .readTimedOut:
-            self.cause = "the disk or the object store does not deliver \(place)"
+            var cause = "the disk or the object store does not deliver \(place)"
+            if let batch = cursor.unverified {
+                cause += "; if that batch is lost for good, delete the records before \(batch.offset + 1)"
+            }
+            self.cause = cause
             return .commit
+        case .verified(let isDone):
+            if !isDone {
+                self.noteUnready(cursor.partition)
+                self.index += 1
+            }
+            return self.read(cursors)
         case .translated(.end, _):
             // Without a batch, the rest is a gap that compaction has left.
             if cursors[self.index].offset <= self.readOffset { self.index += 1 }

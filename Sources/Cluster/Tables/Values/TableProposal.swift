@@ -45,7 +45,7 @@ package struct TablePosition: Hashable, Sendable {
     package var plans: [String] = []
     /// That leader's epoch; unknown before the first recovery or restore.
     package var readerEpoch: LeaderEpoch = .unknown
-    /// Not used. It is part of the stored layout, and positions that 0.4.0 has written may have it.
+    /// The last batch that was read, if it was written after a recovery or a restore. It may be beyond `offset`.
     package var lastBatch: TableBatch?
 
     /// The epochs whose ends a leader compares with its log.
@@ -91,12 +91,18 @@ package struct TablePosition: Hashable, Sendable {
     }
 }
 
-/// The layout of `TablePosition.lastBatch`.
+/// Tells a batch from that of a rival log, which has the same offsets and epochs.
 package struct TableBatch: Hashable, Sendable {
     /// The base offset.
     package var offset: Offset
     package var epoch: LeaderEpoch
     package var checksum: Int32
+
+    package init(offset: Offset, epoch: LeaderEpoch, crc: UInt32) {
+        self.offset = offset
+        self.epoch = epoch
+        self.checksum = Int32(bitPattern: crc)
+    }
 }
 
 /// The records of one partition that a proposal covers.

@@ -12,6 +12,8 @@ struct LogChunk: Sendable {
     var aborted: AbortedRecords
     /// How far compaction had come after the read.
     var compactedEnd: Offset = 0
+
+    static var empty: LogChunk { LogChunk(bytes: ByteSlice.empty, aborted: AbortedRecords([])) }
 }
 
 extension LogChunk {

@@ -27,7 +27,8 @@ final class RoundDriver: @unchecked Sendable {
     private let rows: RoundRows
     private var round: TranslationRound
     private var columns: TableColumns
-    private var chunk = LogChunk(bytes: ByteSlice.empty, aborted: AbortedRecords([]))
+    /// Empty during a read and a commit, which may wait for the store.
+    private var chunk = LogChunk.empty
 
     static func start(_ job: TableJob, memory: Memory) {
         job.services.tables.state(of: job.table.id) { result in
@@ -92,6 +93,7 @@ final class RoundDriver: @unchecked Sendable {
         self.memory.schemaWait.withLock { $0 = self.round.schemaWait }
         switch step {
         case .read(let index): self.read(self.replicas[index], at: self.rows.cursors[index])
+        case .verify(let index): try self.proceed(after: .verified(isDone: self.rows.verify(self.chunk, at: index)))
         case .translate(let index):
             let stop = try self.rows.take(self.chunk, at: index)
             try self.proceed(after: .translated(stop, awaitsLatest: self.schemas.awaitsLatest))
@@ -104,7 +106,8 @@ final class RoundDriver: @unchecked Sendable {
     // MARK: - From records to rows
 
     private func read(_ replica: Partition, at cursor: PartitionCursor) {
-        LogChunk.Read(replica, from: cursor.offset, in: cursor.leaderEpoch, self.job.services).start { outcome in
+        self.chunk = .empty
+        LogChunk.Read(replica, from: cursor.readOffset, in: cursor.leaderEpoch, self.job.services).start { outcome in
             self.job.run {
                 switch outcome {
                 case .chunk(let chunk):
@@ -145,6 +148,7 @@ final class RoundDriver: @unchecked Sendable {
     // MARK: - From rows to a commit
 
     private func putFiles() throws {
+        self.chunk = .empty
         let wasAtEnd = self.rows.cursors.count(where: \.isAtEnd)
         try self.rows.flush()
         if self.rows.cursors.count(where: \.isAtEnd) < wasAtEnd { self.round.noteShortened() }
@@ -198,7 +202,7 @@ final class RoundDriver: @unchecked Sendable {
         }
         guard range.doubtedCount > 0 else { return }
         log.warn(
-            "a table may differ from its topic: a second recovery or restore may have brought other records",
+            "a table may differ from its topic: the log lacks the batch that would rule out a rival recovery",
             ["partition": partition, "position": position, "records": LogValue(range.doubtedCount)])
     }
 

@@ -69,6 +69,23 @@ final class RoundRows {
         self.spec = spec
     }
 
+    /// Shows the cursor at `index` the chunk that was read for its `unverified` batch. False if it must wait.
+    func verify(_ chunk: LogChunk, at index: Int) -> Bool {
+        var scanner = LogEntryScanner(chunk.bytes)
+        var found: TableBatch?
+        do throws(RecordError) {
+            while found != self.cursors[index].unverified, let entry = try scanner.next() {
+                let batch: RecordBatchView = try entry.asBatch(scratch: self.scratch)
+                found = Self.fingerprint(of: batch.header)
+            }
+        } catch {
+            // A damaged batch proves nothing, so it is reported like a missing one.
+            found = nil
+        }
+        self.cursors[index].verify(found: found)
+        return self.cursors[index].unverified == nil
+    }
+
     /// Reads the chunk from the cursor at `index` on. After a stop for a schema or for columns, pass the same chunk again.
     func take(_ chunk: LogChunk, at index: Int) throws -> TranslationRound.Stop {
         guard !self.isFull else { return .full }
@@ -88,6 +105,7 @@ final class RoundRows {
             guard batch.hasValidChecksum, header.baseOffset < header.nextOffset else {
                 return .damaged
             }
+            self.cursors[index].noteBatch(Self.fingerprint(of: header))
             if header.isTransactional, !header.isControl { self.cursors[index].noteTransaction() }
             if header.isControl || chunk.aborted.transaction(of: header) != nil {
                 let count: Int64 = header.nextOffset - header.baseOffset
@@ -209,6 +227,10 @@ final class RoundRows {
     }
 
     private func column(_ column: KafkaColumn) -> Column { self.translator.rows.columns[Int(column.rawValue) - 1] }
+
+    private static func fingerprint(of header: RecordBatchHeader) -> TableBatch {
+        TableBatch(offset: header.baseOffset, epoch: header.leaderEpoch, crc: header.crc)
+    }
 
     private static var invalidOffset: TableWait { TableWait("a record has an offset outside of its batch") }
 }

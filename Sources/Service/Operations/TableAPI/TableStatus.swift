@@ -132,7 +132,10 @@ package struct TableStatus: Sendable {
         }
         if isRecent(summary.doubtedAt) {
             values.append("may differ from its topic")
-            causes.append("After a second quorum recovery or restore, the same offsets may have other records.")
+            causes.append(
+                "After a second quorum recovery or restore, the last batch that the table had read is gone, changed or unreadable. "
+                    + "Retention and compaction also do that, so Apus cannot tell whether the same offsets now have other records."
+            )
             remedies.append("If two recoveries of one quorum have both served the topic, build the table again.")
         }
         if isRecent(summary.keysMovedAt) {

@@ -179,22 +179,36 @@ import Testing
         #expect(third.range == nil)
     }
 
-    @Test("after a further leap, a log is doubted once, and counts no loss") func unnamedRival() throws {
-        func resume(_ start: TablePosition?, logStart: Offset = 0, isCloud: Bool = false) -> PartitionCursor {
+    @Test("after a further leap, a log without the last batch is doubted once, and counts no loss") func unnamedRival()
+        throws
+    {
+        func resume(_ start: TablePosition?, logStart: Offset = 0, stableEnd: Offset = 10, isCloud: Bool = false)
+            -> PartitionCursor
+        {
             var log = PartitionCursor.Log(leaderEpoch: 200_003, offsets: logStart..<Offset(10), epochEnds: [:])
-            log.stableEnd = 10
+            log.stableEnd = stableEnd
             log.isCloud = isCloud
-            return PartitionCursor(0, from: start, to: 10, in: log)
+            return PartitionCursor(0, from: start, to: stableEnd, in: log)
         }
         var start = self.at(10, 100_002, self.at(4, 1))
         start.readerEpoch = 100_002
-        let range = try #require(resume(start).range)
-        #expect(range.skippedCount == 0)
-        #expect(range.divergedCount == 0)
-        #expect(range.doubtedCount == 6)
-        let next = resume(range.end)
-        #expect(next.isAtEnd)
-        #expect(next.range == nil)
+        start.lastBatch = TableBatch(offset: 8, epoch: 100_002, crc: 7)
+        for crc: UInt32 in [7, 8] {
+            var cursor = resume(start)
+            #expect(!cursor.isAtEnd)
+            cursor.verify(found: TableBatch(offset: 8, epoch: 100_002, crc: crc))
+            let range = try #require(cursor.range)
+            #expect(range.skippedCount == 0)
+            #expect(range.divergedCount == 0)
+            let expected: Int64 = crc == 7 ? 0 : 6
+            #expect(range.doubtedCount == expected)
+            let next = resume(range.end)
+            #expect(next.isAtEnd)
+            #expect(next.range == nil)
+        }
+        var early = resume(start, stableEnd: 8)
+        early.verify(found: nil)
+        #expect(early.range == nil)
         let expired = resume(start, logStart: 10)
         #expect(expired.range?.skippedCount == 0)
         #expect(expired.range?.doubtedCount == 6)

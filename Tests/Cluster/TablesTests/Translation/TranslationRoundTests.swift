@@ -28,6 +28,17 @@ struct TranslationRoundTests {
             #expect(step == expected, sourceLocation: place)
         }
 
+        /// Partition 0 has had a second recovery since the table read its batch at offset 8.
+        mutating func doubt() {
+            var start = TablePosition(offset: 10, epoch: 100_002)
+            start.readerEpoch = 100_002
+            start.lastBatch = TableBatch(offset: 8, epoch: 100_002, crc: 7)
+            var log = PartitionCursor.Log(leaderEpoch: 200_003, offsets: Offset(0)..<Offset(10), epochEnds: [:])
+            log.stableEnd = 10
+            self.cursors[0] = PartitionCursor(0, from: start, to: 10, in: log)
+            self.expect(.began, .read(index: 0))
+        }
+
         /// The registry lacks the first schema of partition 0.
         mutating func missSchema() {
             self.expect(.translated(.needsSchema), .readRegistry)
@@ -80,6 +91,31 @@ struct TranslationRoundTests {
         bench.expect(.translated(.needsSchema), .readRegistry)
         bench.expect(.registryRead, .translate(index: 0))
         bench.expect(.columnsAdded, .translate(index: 0))
+    }
+
+    @Test("after a second recovery, the last batch is verified, also if it is damaged") func verifies() {
+        for event in [TranslationRound.Event.chunkRead(byteCount: 70), .readRefused(.corruptMessage)] {
+            var bench = Bench()
+            bench.doubt()
+            bench.expect(event, .verify(index: 0))
+            bench.cursors[0].verify(found: nil)
+            bench.expect(.verified(isDone: true), .read(index: 1))
+            #expect(bench.round.cause == nil)
+        }
+    }
+
+    @Test("a partition waits while its last batch cannot be verified") func unverified() {
+        let cases: [(event: TranslationRound.Event, step: TranslationRound.Step, cause: String)] = [
+            (.verified(isDone: false), .read(index: 1), "partition 0 is not ready on its leader"),
+            (.readRefused(.notLeaderOrFollower), .read(index: 1), "offset 8 of partition 0 cannot be read"),
+            (.readTimedOut, .commit, "delete the records before 9"),
+        ]
+        for (event, step, cause) in cases {
+            var bench = Bench()
+            bench.doubt()
+            bench.expect(event, step)
+            #expect(bench.round.cause?.contains(cause) == true)
+        }
     }
 
     @Test("a broker without a registry names the config") func noRegistry() {
