@@ -68,6 +68,8 @@ struct TableScenarios {
             try s.wait(until: "a successor is elected") {
                 s.committedMetadata.partition(commits).map { $0.hasLeader && $0.leader != former } == true
             }
+            // A round may wait 30 seconds for the former coordinator. A change of the table's config cancels it.
+            try s.configure(topic.partitions[0], [TableConfig.lagKey: "100"])
             try s.pass(.milliseconds(3500))
             for broker in brokers where broker != former { #expect(generation(on: broker) > generation(on: former)) }
             try s.heal()
