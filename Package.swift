@@ -192,11 +192,11 @@ let node = room(
         module("ControllerNode", ["Raft", "Tables", "Serving"]),
         module("Broker", ["Schemas", "Serving"]),
         module("TableService", ["Tables", "Broker"]),
-        tests("Networking", ["Serving", "TestSupport", "Network"]),
+        tests("Networking", ["Serving", "TestSupport"]),
         tests("Replicas", ["TestSupport", "SimulatedStorage"]),
         tests("Serving"),
         tests("ControllerNode", ["TestSupport", "SimulatedStorage"]),
-        tests("Broker", ["Assembly", "TestSupport", "SimulatedStorage", "Fuzz", "Network"]),
+        tests("Broker", ["Assembly", "TestSupport", "SimulatedStorage", "Fuzz"]),
         tests("TableService", ["TestSupport"]),
     ])
 
@@ -211,10 +211,10 @@ let service = room(
         module("Operations", ["ControllerNode", "TableService", "API"], exclude: ["Inspector/Schemas"]),
         module("MirrorService", ["Mirroring", "Operations"]),
         module("Assembly", ["MirrorService"]),
-        tests("Client", ["Chaos", "TestSupport", "Network"]),
+        tests("Client", ["Chaos", "TestSupport"]),
         tests("API"),
         tests("Operations", ["Mirroring", "SimulatedStorage"]),
-        tests("Assembly", ["TestSupport", "Simulation", "Network"]),
+        tests("Assembly", ["TestSupport", "Simulation"]),
     ])
 
 let commandLine = room(
