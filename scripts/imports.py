@@ -18,7 +18,7 @@ PURE = ("Sources/Cluster/", "Sources/Base/Core/", "Sources/Base/ConfigValues/", 
         "Sources/Program/Chaos/FaultTruth/")
 # These call the C library for memory, or for the terminal.
 NOT_PURE = ("Sources/Base/Core/ByteSlices/", "Sources/Base/Configuration/CommandLineArguments/", "Sources/Cluster/Tables/Parquet/")
-WORLD = {"Glibc", "Foundation", "FoundationEssentials", "Dispatch", "System"}
+WORLD = {"Glibc", "Foundation", "FoundationEssentials", "Dispatch", "System", "Log"}
 IMPORT = re.compile(r"^(?:@\w+(?:\(\w+\))? )?(?:(?:public|package|internal|fileprivate|private) )?import (?:\w+ )?(\w+)", re.M)
 
 

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""`make quick`: runs the static checks, and the unit tests of the targets that have changed.
+"""`make quick`: runs the static checks, and the unit tests of the modules that have changed.
 
     scripts/quick.py [COMMIT]
 
-It compares the working tree with COMMIT. The default is HEAD, or its parent if nothing is uncommitted. A changed target
-selects its own tests. If it has none, it selects those of the nearest targets that depend on it.
+It compares the working tree with COMMIT. The default is HEAD, or its parent if nothing is uncommitted. A changed module
+selects its own tests. If it has none, it selects those of the nearest modules that depend on it. Handlers and drivers are
+tested in whole nodes, so a module of `Node` or `Service` also selects those tests.
 """
 import json
 import os
@@ -15,6 +16,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 SWIFT = os.environ.get("SWIFT", "swift")
+TESTS_OF_ROOMS = {"Sources/Node/": "BrokerTests", "Sources/Service/": "AssemblyTests"}
 
 
 @dataclass
@@ -54,13 +56,16 @@ def tests_of(target: Target, targets: list[Target]) -> set[str]:
         return {target.name}
     own = {other.name for other in targets if other.name == f"{target.name}Tests"}
     users = [other for other in targets if target.name in other.dependencies]
-    return own or {name for user in users for name in tests_of(user, targets)}
+    # The manifest lists indirect dependencies too.
+    nearest = [user for user in users if not any(other.name in user.dependencies for other in users)]
+    return own or {name for user in nearest for name in tests_of(user, targets)}
 
 
 def selected_tests(paths: list[str], targets: list[Target]) -> list[str]:
     code = [path for path in paths if not path.endswith(".md")]
     changed = [target for target in targets if any(path.startswith(f"{target.directory}/") for path in code)]
-    return sorted({name for target in changed for name in tests_of(target, targets)})
+    shared = {name for room, name in TESTS_OF_ROOMS.items() if any(target.directory.startswith(room) for target in changed)}
+    return sorted(shared | {name for target in changed for name in tests_of(target, targets)})
 
 
 def main(arguments: list[str]) -> int:

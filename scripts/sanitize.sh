@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the unit tests under a sanitizer: `address` with all tests, `thread` with those of targets that use threads. Further
+# Runs the unit tests under a sanitizer: `address` with all tests, `thread` with those of modules that use threads. Further
 # arguments are passed to `swift test`: scripts/sanitize.sh thread --filter BrokerTests
 #
 # It has its own build directory, so that the normal build stays incremental.
@@ -8,8 +8,9 @@ CDPATH='' cd "$(dirname "$0")/.."
 sanitizer=${1:?address or thread}
 shift
 if [ "$sanitizer" = thread ] && [ $# -eq 0 ]; then
-    for room in Client Node Storage System; do
-        for target in Tests/$room/*/; do set -- "$@" --filter "$(basename "$target")"; done
+    for tests in Tests/Node/*/ Tests/Base/{Core,System,Log}Tests Tests/Service/ClientTests; do
+        [ -d "$tests" ] || { echo "sanitize: $tests does not exist; correct the list in scripts/sanitize.sh" >&2; exit 1; }
+        set -- "$@" --filter "$(basename "$tests")"
     done
 fi
 # Objects that live as long as the process are not leaks, nor are the threads of a store, for which a stopping node does not
