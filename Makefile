@@ -99,7 +99,7 @@ test-sanitized:
 	scripts/sanitize.sh address
 	scripts/sanitize.sh thread
 
-## make unit TARGET=Raft    build and test one target only
+## make unit TARGET=Raft    build and test one module only
 unit:
 	APUS_UNIT=$(TARGET) $(SWIFT) test --disable-xctest --scratch-path .build/unit
 

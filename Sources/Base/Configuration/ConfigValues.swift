@@ -1,2 +1,2 @@
-// To the rest of the program, both targets are one. They are apart because a release build optimizes only the other one.
+// To the rest of the program, both modules are one. They are apart because a release build optimizes only the other one.
 @_exported public import ConfigValues

@@ -1,6 +1,6 @@
 public import Foundation
 
-/// One target whose messages are generated: its schema files, and the Swift files that follow from them.
+/// One folder whose messages are generated: its schema files, and the Swift files that follow from them.
 public struct GeneratedTarget: Sendable {
     /// The folder of the target, which holds `Schemas` and `Generated`.
     public var folder: URL
@@ -10,7 +10,7 @@ public struct GeneratedTarget: Sendable {
     package enum Catalog: Sendable {
         case apiTable
         case metadataRecords
-        /// The codecs of Apus's own values. Such a target has no messages of Kafka.
+        /// The codecs of Apus's own values. Such a folder has no messages of Kafka.
         case codecs
     }
 
@@ -24,7 +24,7 @@ public struct GeneratedTarget: Sendable {
         "Cluster/Replication/Tiering", "Service/Operations/Inspector",
     ]
 
-    /// The targets of the package at `root`.
+    /// The folders of the package at `root`.
     public static func all(packageAt root: URL) -> [GeneratedTarget] {
         let sources = root.appending(path: "Sources/Base/Messages")
         return [
@@ -143,7 +143,7 @@ extension GeneratedTarget {
     public func promise() throws -> Bool {
         let schemas = self.folder.appending(path: "Schemas")
         var text =
-            "# What has been promised. `swift run generate-messages --promise` writes it; see MessageSchema/README.md.\n"
+            "# What has been promised. `swift run generate-messages --promise` writes it; see Generator/README.md.\n"
         for path in try Self.files(below: schemas) {
             text += "\n" + (try String(contentsOf: schemas.appending(path: path), encoding: .utf8))
         }

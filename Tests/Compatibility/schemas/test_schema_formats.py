@@ -257,7 +257,7 @@ def test_json_schema_accepts_the_values_that_jsonschema_accepts(registry, seeds)
 
 
 def with_confluents_rules(reader):
-    """The reader without the two demands that Confluent's check overlooks; see JSONSchemaFormat's README."""
+    """The reader without the two demands that Confluent's check overlooks; see the README of Schemas."""
     reader = copy.deepcopy(reader)
     for schema, _ in list(json_schema_cases.parts(reader)):
         # A property with a default may become required.

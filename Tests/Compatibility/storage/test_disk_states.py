@@ -1,4 +1,4 @@
-"""What a start does with each state of its files: the table "What a start reads" in the README of LogStorage.
+"""What a start does with each state of its files: the table "What a start reads" in the README of Log.
 
 The node has the log directories `a`, with the metadata log and `t-0`, and `b` with `t-1`. Each has six records.
 """

@@ -59,7 +59,7 @@ struct AvroContainer {
     }
 }
 
-/// Reads Avro's binary encoding as this target writes it: an array has one block, and null is a union's first branch.
+/// Reads Avro's binary encoding as this module writes it: an array has one block, and null is a union's first branch.
 struct AvroReader {
     private var reader: ByteReader
 

@@ -1,6 +1,6 @@
 package import Broker
 
-/// The list of this target's routes.
+/// The list of the routes for administration.
 package enum AdministrationRoutes {
     /// - Parameter notes: nil without inspection.
     package static func all(reports: ReportKeeper, notes: (any TopicNoteStore)?) -> [Route] {

@@ -7,7 +7,7 @@ import Replicas
 import Serving
 import System
 
-/// Creates the parts of a broker through which records pass. Only this target sees them together.
+/// Creates the parts of a broker through which records pass. Only this module sees them together.
 struct RecordParts: Sendable {
     let node: SharedParts
     let loops: ServingLoops

@@ -8,7 +8,7 @@ package import Serving
 package import System
 package import TableService
 
-/// What a broker offers to the components of `Service`, which this target cannot import. Only their list sees it whole: a
+/// What a broker offers to the components that `ServiceAssembly` lists. Only their list sees it whole: a
 /// component gets the parts that it uses.
 package struct ServiceHost: Sendable {
     /// Creates the service components. They start after all others and stop before them, and their APIs are served.

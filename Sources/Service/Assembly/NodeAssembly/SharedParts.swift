@@ -4,7 +4,7 @@ import ControllerNode
 import Serving
 import System
 
-/// What the roles of a node share. Only this target sees it whole: a component gets the parts that it uses.
+/// What the roles of a node share. Only this module sees it whole: a component gets the parts that it uses.
 struct SharedParts: Sendable {
     let configuration: BrokerConfiguration
     let clusterID: String

@@ -90,7 +90,7 @@ package struct FuzzRun {
         return true
     }
 
-    /// Reports a frame that used more memory than a request may use; see the README of this target.
+    /// Reports a frame that used more memory than a request may use; see the README of this module.
     private func tellIfLarge(_ growth: Int, _ index: Int, _ entry: (port: Int, frame: ByteSlice)) {
         guard growth > max(16 << 20, entry.frame.count * 16) else { return }
         let beginning = entry.frame[0..<min(entry.frame.count, 16)].array

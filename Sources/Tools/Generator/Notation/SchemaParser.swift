@@ -1,4 +1,4 @@
-/// Parses schema files. The README of this target describes the notation.
+/// Parses schema files. The README of this module describes the notation.
 package struct SchemaParser {
     private var lines: [SchemaLine]
     private var position = 0

@@ -1,4 +1,4 @@
-/// Generates the list of all messages of a target: the API keys or the metadata records.
+/// Generates the list of all messages of a folder: the API keys or the metadata records.
 package enum CatalogRenderer {
     /// The names of the API keys, and a row for each API.
     package static func apiTable(_ messages: [MessageDefinition]) -> String {

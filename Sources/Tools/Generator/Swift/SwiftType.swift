@@ -63,7 +63,7 @@ extension FieldType {
     }
 }
 
-/// Maps fields to the types of `ApusCore`. Paths take precedence over entity types, and these over names. Other fields
+/// Maps fields to the types of `Core`. Paths take precedence over entity types, and these over names. Other fields
 /// keep their primitive type.
 enum SwiftTypeTable {
     /// By `Structure.Field` or `Message.Field` and primitive type.

@@ -1,7 +1,7 @@
 package import Core
 package import Wire
 
-/// The parts of a manifest in the terms of a log. The README of `StoredObjects` has the layout of the producers.
+/// The parts of a manifest in the terms of a log. The README of `Wire` has the layout of the producers.
 extension Manifest {
     package var epochCache: LeaderEpochCache {
         LeaderEpochCache(self.epochs.map { .init(epoch: $0.epoch, startOffset: $0.startOffset) }) ?? LeaderEpochCache()

@@ -6,7 +6,7 @@ package import Serving
 import Synchronization
 package import System
 
-/// Further checks, from parts that this target does not know.
+/// Further checks, from parts that the inspector does not know.
 package protocol FindingSource: Sendable {
     /// The names of its checks.
     var checks: [String] { get }

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// The table in the README of `LogStorage` for the entries of a partition directory, on the real file system.
+/// The table in the README of `Log` for the entries of a partition directory, on the real file system.
 @Suite("An entry of a partition directory that is not what it should be")
 struct PartitionEntryTests {
     enum Fault: CaseIterable, Sendable {

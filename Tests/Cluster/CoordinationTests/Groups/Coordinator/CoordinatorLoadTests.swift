@@ -6,8 +6,9 @@ import Metadata
 import Testing
 import Wire
 
-/// Coordinators with many groups and offsets. `APUS_MEASURE=1 APUS_UNIT=Groups swift test -c release --filter
-/// CoordinatorLoadTests` runs them at full size with time limits. Otherwise they are small and have no time limit.
+/// Coordinators with many groups and offsets. `APUS_MEASURE=1 APUS_UNIT=Coordination swift test -c release
+/// --filter CoordinatorLoadTests` runs them at full size with time limits. Otherwise they are small and have no
+/// time limit.
 @Suite(.serialized)
 struct CoordinatorLoadTests {
     private static let isMeasured = ProcessInfo.processInfo.environment["APUS_MEASURE"] != nil
