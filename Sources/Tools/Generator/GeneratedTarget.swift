@@ -33,7 +33,7 @@ public struct GeneratedTarget: Sendable {
         ] + Self.withCodecs.map { GeneratedTarget(folder: root.appending(path: "Sources/\($0)"), catalog: .codecs) }
     }
 
-    /// All messages of the target's schemas with the subfolder each stands in, in order of their paths.
+    /// All messages of the folder's schemas with the subfolder each stands in, in order of their paths.
     package func messages() throws -> [(folder: String, message: MessageDefinition)] {
         guard self.catalog != .codecs else { return [] }
         let schemas = self.folder.appending(path: "Schemas")
