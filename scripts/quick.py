@@ -16,7 +16,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 SWIFT = os.environ.get("SWIFT", "swift")
-TESTS_OF_ROOMS = {"Sources/Node/": "BrokerTests", "Sources/Service/": "AssemblyTests"}
+# Tests that cover the code below a path, although the manifest does not show it.
+FURTHER_TESTS = {"Sources/Node/": "BrokerTests", "Sources/Service/": "AssemblyTests", "Sources/CLibraries/CFault": "ChaosTests"}
 
 
 @dataclass
@@ -64,7 +65,7 @@ def tests_of(target: Target, targets: list[Target]) -> set[str]:
 def selected_tests(paths: list[str], targets: list[Target]) -> list[str]:
     code = [path for path in paths if not path.endswith(".md")]
     changed = [target for target in targets if any(path.startswith(f"{target.directory}/") for path in code)]
-    shared = {name for room, name in TESTS_OF_ROOMS.items() if any(target.directory.startswith(room) for target in changed)}
+    shared = {name for start, name in FURTHER_TESTS.items() if any(target.directory.startswith(start) for target in changed)}
     return sorted(shared | {name for target in changed for name in tests_of(target, targets)})
 
 
