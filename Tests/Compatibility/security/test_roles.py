@@ -86,18 +86,6 @@ def logged_in(cluster, node, groups):
         yield connection
 
 
-def test_a_standby_that_would_ignore_denials_cannot_connect(cluster):
-    def greet(version):
-        with Connection(cluster.port) as connection:
-            return connection.ask("ApiVersions", 3, ClientSoftwareName="apus", ClientSoftwareVersion=version)["ErrorCode"]
-
-    assert greet("0.4.0") == 0
-    for version in "0.3.0", "0.1.0":
-        with pytest.raises(ConnectionError):
-            greet(version)
-    wait_until(lambda: "the peer runs Apus 0.3.0 or older; stop all nodes" in log(cluster), 10, "the node says why")
-
-
 def test_a_role_gives_its_acls_to_its_members(cluster):
     def write():
         return deliver(Producer(cluster.settings("writer", password=PASSWORD)), "orders", [b"record"])

@@ -17,7 +17,7 @@ package enum AssignorNames {
 
     /// Names the assignors in a value that do not exist; nil if there are none, or if `key` is another config.
     ///
-    /// They do not prevent the start, because release 0.2.0 starts with them.
+    /// They do not prevent the start, because the previous release starts with them.
     package static func warning(key: String, value: String) -> String? {
         guard let known = Self.builtIn[key] else { return nil }
         let entries: [String] = value.split(separator: ",").map { String($0).trimmed }

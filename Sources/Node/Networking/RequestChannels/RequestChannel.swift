@@ -71,8 +71,6 @@ package final class RequestChannel: OutgoingHandler, @unchecked Sendable {
     private var retry: TimerID?
     /// Whether the connection is open and the versions are known.
     package private(set) var isOpen = false
-    /// Meaningful only if the peer is a controller listener.
-    package private(set) var hasRetiredController = false
     private var isClosed = false
     /// Requests that are delayed during a re-authentication; nil if there is none.
     var held: [() -> Void]?
@@ -312,7 +310,6 @@ extension RequestChannel {
         case .success(let response) where response.errorCode != .noError:
             self.reset("the peer rejected ApiVersions: \(response.errorCode)")
         case .success(let response):
-            self.hasRetiredController = RetiredRelease.hasAnswered(response)
             self.versions = [:]
             for api in response.apiKeys where api.minVersion <= api.maxVersion {
                 self.versions[APIKey(rawValue: api.apiKey)] = api.minVersion...api.maxVersion

@@ -42,8 +42,6 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
     private let log: Logger
     /// What the connection is for, if it is not the one of the heartbeats.
     private let purpose: String?
-    /// Ends the node.
-    private let halt: (@Sendable () -> Void)?
     // Unsafe: only the loop's thread accesses it; every use asserts that.
     private nonisolated(unsafe) var confined = Confined()
 
@@ -52,7 +50,7 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
 
     package init(
         loop: EventLoop, network: Network, localID: NodeID, location: ControllerLocation, log: Logger,
-        purpose: String? = nil, halt: (@Sendable () -> Void)? = nil
+        purpose: String? = nil
     ) {
         self.loop = loop
         self.network = network
@@ -60,7 +58,6 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
         self.location = location
         self.log = log
         self.purpose = purpose
-        self.halt = halt
     }
 
     /// A channel with its own connection, for requests that must not delay those of this one. Its owner tells it the
@@ -163,13 +160,6 @@ package final class ControllerChannel: RequestChannelObserver, Sendable {
 extension ControllerChannel {
     package func channelOpened(_ channel: RequestChannel) {
         guard channel === self.confined.channel else { return }
-        if channel.hasRetiredController, let halt = self.halt {
-            self.log.error(
-                "shutting down because the active controller runs Apus 0.3.0 or older",
-                ["controller": LogValue(channel.peer), "remedy": LogValue(RetiredRelease.remedy)])
-            self.close()
-            return halt()
-        }
         self.log.log(
             self.purpose == nil ? .info : .debug, "connected to controller", ["controller": LogValue(channel.peer)])
         self.confined.observer?.controllerConnected(channel)

@@ -41,10 +41,6 @@ package struct ApiVersionsHandler: Sendable {
             request.respond(response)
             return
         }
-        // Such a program would ask again without its name after UNSUPPORTED_VERSION, so its connection is closed.
-        guard !RetiredRelease.hasSent(message) else {
-            throw RequestError(.unsupportedAPI, "the peer runs Apus 0.3.0 or older; \(RetiredRelease.remedy)")
-        }
         if let cluster = message.clusterId, cluster != self.clusterID {
             response.errorCode = .rebootstrapRequired
         } else if message.nodeId != .none, message.nodeId != self.nodeID {

@@ -73,7 +73,7 @@ package struct NodeBuilder {
                 seed: seeds.next()))
         let channel = ControllerChannel(
             loop: self.platform.control, network: self.platform.controlNetwork, localID: self.configuration.nodeID,
-            location: location, log: self.logs.logger("broker"), halt: self.platform.halt)
+            location: location, log: self.logs.logger("broker"))
         components.add(ControllerLink(channel))
         components.add(ServedAPIs.logins(metadata: metadata, tokens: node.tokens))
         components.add(

@@ -436,7 +436,7 @@ private struct GroupCopier: Sendable {
         }
         let commits = positions.filter { open.contains($0.key.topic) }
         // A coordinator of Kafka would pass the mark to consumers.
-        let isMarked = MirrorFeature.lacking(in: image).isEmpty
+        let isMarked = image.brokers.values.allSatisfy { ReleaseFeature.isApus($0.features) }
         guard !commits.isEmpty, isMarked || mark == .copied else { return true }
         let request = OffsetCommitRequest.copying(commits, of: group, as: isMarked ? mark : .unknown)
         do {

@@ -323,7 +323,7 @@ package struct ConnectRoutes: Sendable {
         Self.clusters(call).first { $0.name == name } ?? ConnectCluster(name: name, urls: [])
     }
 
-    /// - Throws: 409 if connectors are off, or if a node of an earlier release is in the cluster.
+    /// - Throws: 409 if connectors are off, or if a node of Kafka is in the cluster.
     func requireEnabled(_ call: Call) throws(APIError) {
         guard !self.allowedURLs.isEmpty else {
             throw .conflict("connectors are off; set apus.connect.allowed.urls on all brokers, and restart them")

@@ -13,7 +13,7 @@ private struct TurningSite {
     init(partitions: Int32 = 2) throws {
         self.test = try TestController()
         for broker in [1, 2] as [NodeID] {
-            _ = try self.register(broker, level: 3)
+            _ = try self.register(broker)
             try self.test.heartbeat(broker)
         }
         self.topic = try self.test.create(
@@ -24,8 +24,8 @@ private struct TurningSite {
 
     var mirror: MirrorTopic? { self.test.image.mirrorTopic(named: "t") }
 
-    mutating func register(_ broker: NodeID, level: Int16) throws -> ErrorCode {
-        try self.test.enroll(broker, with: [MirrorFeature.name], level: level)
+    mutating func register(_ broker: NodeID) throws -> ErrorCode {
+        try self.test.enroll(broker, with: [MirrorFeature.name], level: MirrorFeature.range.max)
     }
 
     /// Also checks that a refusal writes nothing.
@@ -116,7 +116,7 @@ struct MirrorTurnTests {
     func seenStarts() throws {
         var site = try TurningSite()
         try site.finishTurn()
-        _ = try site.register(3, level: 3)
+        _ = try site.register(3)
         try site.test.heartbeat(3)
         let high = Offset(Int64(1) << 47)
         var followed = FollowedTopic(name: "wide", sourceID: .zero, partitionCount: 4000, configs: nil)
@@ -138,7 +138,7 @@ struct MirrorTurnTests {
     func largeGaps() throws {
         var site = try TurningSite()
         try site.finishTurn()
-        _ = try site.register(3, level: 3)
+        _ = try site.register(3)
         try site.test.heartbeat(3)
         let high = Offset(Int64(1) << 47)
         var followed = FollowedTopic(name: "wide", sourceID: .zero, partitionCount: 4000, configs: nil)
