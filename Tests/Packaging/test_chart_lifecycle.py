@@ -159,6 +159,10 @@ def test_old_claims_do_not_serve_another_cluster_id(release, values):
 
 
 @pytest.mark.parametrize("values", [[], ["--reuse-values"]], ids=["defaults", "reused"])
+def await_recorded_version(release):
+    release.wait_for(lambda: "version" in release.api.call("GET", "configmaps/kafka-state")["data"], "the keeper records the version")
+
+
 def test_a_release_of_the_released_chart_upgrades_in_place(release, released_chart, values):
     invariants = start(release, chart=released_chart)
     before = release.uids()
@@ -167,7 +171,7 @@ def test_a_release_of_the_released_chart_upgrades_in_place(release, released_cha
     assert not before.items() & release.uids().items()
     invariants.check()
     # The guard of that revision runs this program too, so the record names a later release in its place.
-    assert release.api.call("GET", "configmaps/kafka-state")["data"]["version"]
+    await_recorded_version(release)
     release.kubectl("patch", "configmap/kafka-state", "--patch", '{"data":{"version":"99.0"}}')
     before = release.uids()
     assert release.rollback(1).returncode == 1
@@ -178,8 +182,8 @@ def test_a_release_of_the_released_chart_upgrades_in_place(release, released_cha
 
 def test_no_earlier_image_returns_after_all_nodes_have_run_this_release(release):
     start(release, *SMALL)
-    # The guard of 0.4.0 compares this text with its cluster id.
-    assert "cannot go back to 0.4.0" in release.api.call("GET", "configmaps/kafka-state")["data"]["clusterId"]
+    await_recorded_version(release)
+    assert "an earlier release cannot read their data" in release.upgrade(*SMALL, "--set", "image.tag=0.4.0", check=False).stderr
     assert release.upgrade(*SMALL, "--set", "image.tag=0.4.0,keeper.image=apus:first", check=False).returncode == 1
     assert "an earlier release cannot read their data" in release.runner.output("kafka-guard")
     release.upgrade(*SMALL, "--wait")

@@ -2,6 +2,7 @@
 
 import json
 import signal
+import subprocess
 
 import pytest
 from cluster import PROGRAM, wait_until
@@ -24,6 +25,26 @@ def upgraded(broker, how):
     broker.node.stop(how)
     broker.node.program = str(PROGRAM)
     return Broker(str(PROGRAM), broker.port, broker.node.start())
+
+
+def test_the_previous_release_opens_no_log_after_the_upgrade(how, tmp_path):
+    def files():
+        return {path: path.read_bytes() for path in data.glob("kept-0/*")}
+
+    with released_broker(tmp_path) as old:
+        data = old.node.folder / "data"
+        old.shell.run("topics create --topic kept --partitions 1")
+        new = upgraded(old, how)
+        new.write("kept", [b"record"])
+        wait_until((data / "metadata-refused").exists, 20, "the directory is marked")
+        new.node.stop(how)
+        before = files()
+        done = subprocess.run([PREVIOUS, "server", new.node.folder / "server.properties"], capture_output=True, text=True,
+                              timeout=60, check=False)
+        assert done.returncode == 1 and "metadata-refused" in done.stdout + done.stderr
+        assert files() == before
+        new.node.start()
+        assert new.shell.run("consume --topic kept --from-beginning --max-messages 1").stdout == "record\n"
 
 
 def test_schemas_keep_their_ids_and_no_id_is_used_again(how, tmp_path):

@@ -176,6 +176,7 @@ def upgrade_all(cluster, load):
         restart(cluster, load, cluster.controller()[0], cluster.kill)
         restart(cluster, load, cluster.nodes_with(minority)[0], cluster.kill)
         assert not any(cluster.folder.glob("*/data/apus-journal")), "the earlier release cannot replay a journal"
+        assert not any(cluster.folder.glob("*/data/metadata-refused")), "a node may still go back"
         upgrade(cluster, load, cluster.nodes_with(cluster.old)[0])
     wait_until(lambda: len(list(cluster.folder.glob("*/data/apus-journal"))) == len(NODES), 20, "all nodes use a journal")
     return topics

@@ -6,7 +6,7 @@ package struct ReleaseChange: Sendable {
     private let decommissioned: Set<Int>
     /// That of the listener CONTROLLER; nil if the operator accepts the downtime of a switch.
     package var securityProtocol: String?
-    /// That of the nodes' image; nil if it is unknown.
+    /// The release of the nodes' image; nil if it is unknown.
     package var version: ReleaseVersion?
 
     /// Why a change must not begin.
@@ -120,7 +120,7 @@ package struct ClusterRecord: Equatable, Sendable {
     /// Both are nil until a ready controller has proved that they match the volumes.
     package var clusterID: String?
     package var controllerCount: Int?
-    /// The latest that all nodes have run. They may have stored what an earlier one cannot read.
+    /// The latest release that all nodes have run. They may have stored what an earlier one cannot read.
     package var version: ReleaseVersion?
 
     package init(clusterID: String?, controllerCount: Int?) {

@@ -60,7 +60,10 @@ extension LogStore {
     private func note(_ position: MetadataPosition, in index: Int) -> Bool {
         do throws(LogError) {
             try self.forEachInService { (other, place) throws(LogError) in
-                if other == index { try place.directory.setAppliedMetadata(position.text, plan: position.plan) }
+                guard other == index else { return }
+                // The first term begins when all nodes run this release.
+                if let term = position.term, term != .unreachable { try place.directory.excludePreviousRelease() }
+                try place.directory.setAppliedMetadata(position.text, plan: position.plan)
             }
             return true
         } catch {

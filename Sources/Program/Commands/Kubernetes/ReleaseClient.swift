@@ -67,8 +67,7 @@ struct ReleaseClient {
         }
     }
 
-    /// The digest of a Secret; nil if the Secret does not exist. The uid keeps readers of pods
-    /// from guessing passwords.
+    /// The digest of a Secret; nil if the Secret does not exist. The uid keeps readers of pods from guessing passwords.
     func stamp(ofSecret name: String) throws -> String? {
         guard let secret = try self.send("GET", "secrets/\(name)", tolerating: [404]) else { return nil }
         var text = secret["metadata"]?["uid"]?.string ?? ""
@@ -95,7 +94,7 @@ struct ReleaseClient {
     func record() throws -> ClusterRecord? {
         guard let map = try self.send("GET", "configmaps/\(self.name)-state", tolerating: [404]) else { return nil }
         var record = ClusterRecord(
-            clusterID: map["data"]?["clusterId"]?.string.map { String($0.prefix { $0 != "," }) },
+            clusterID: map["data"]?["clusterId"]?.string,
             controllerCount: Int(map["data"]?["controllers"]?.string ?? ""))
         record.version = map["data"]?["version"]?.string.flatMap { ReleaseVersion($0) }
         return record
@@ -109,13 +108,8 @@ struct ReleaseClient {
             return "deleted the ConfigMap \(name), because its cluster has no nodes and no volume claims"
         }
         var fields = #""hasRun":"true""#
-        if var id = record.clusterID, let count = record.controllerCount {
-            if let version = record.version {
-                fields += #","version":"\#(version)""#
-                // A rollback runs the guard of the old image. That of 0.4.0 knows no version, but refuses and prints another id.
-                id +=
-                    ", which has run Apus \(version) and cannot go back to 0.4.0. Keep the claims, and ignore what follows"
-            }
+        if let version = record.version { fields += #","version":"\#(version)""# }
+        if let id = record.clusterID, let count = record.controllerCount {
             fields += #","clusterId":\#(Self.quoted(id)),"controllers":"\#(count)""#
         }
         // Unlike a POST, a server-side apply can be permitted for a single name.
@@ -165,7 +159,7 @@ struct ReleaseClient {
             let text = Self.metrics(of: controller)
             guard Self.value("apus_controller_active", in: text) == 1 else { continue }
             if let count = Self.value("apus_cluster_replicas{broker=\"\(id)\"}", in: text) { return count }
-            // The metric omits empty brokers. Without any series, it shows them only in a cluster without partitions.
+            // The metric omits empty brokers. If it has no series at all, only a cluster without partitions proves 0.
             let hasMetric = text.split(separator: "\n").contains { $0.hasPrefix("apus_cluster_replicas{") }
             if hasMetric || Self.value("apus_cluster_partitions", in: text) == 0 { return 0 }
         }

@@ -82,6 +82,17 @@ struct OlderMetadataTests {
         #expect(try !self.refuses(self.image(at: MetadataLeap.offsets)))
     }
 
+    @Test("keeps Apus 0.4.0 out only from the first term on")
+    func previousRelease() throws {
+        let path = "/a/metadata-refused"
+        // This is how that release reads the file.
+        #expect(throws: FileSystemError.self) { try self.disk.contents(of: path, maxBytes: 4096) }
+        try self.disk.removeIfPresent(path)
+        try self.apply(self.image(at: 100))
+        #expect(try self.refuses(self.image(at: 50)))
+        #expect(try self.disk.attributes(path) == nil)
+    }
+
     @Test("compares only the positions of one recovery")
     func otherPlan() throws {
         try self.apply(self.image(at: 100, plans: ["a.1"]))

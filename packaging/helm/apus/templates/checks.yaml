@@ -26,6 +26,15 @@
 {{- fail "this chart needs Apus 0.4.0 or later; raise image.tag, and see docs/upgrading.md if the cluster runs an older release" }}
 {{- end }}
 
+{{- /* Without keeper.image, the guard would be that of 0.4.0, which compares no versions. */}}
+{{- if and (include "apus.hasOpenImage" .) (not (.Values.keeper).image) }}
+{{- with dig "data" "version" "" (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-state" .Release.Name)) }}
+{{- if ne . "0.4" }}
+{{- fail (printf "all nodes have run Apus %s, so an earlier release cannot read their data; keep the present image" .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- if and (include "apus.secretArguments" . | fromJsonArray) (not (include "apus.guardMakesSecrets" .)) }}
 {{- fail "only the keeper of Apus 0.5.0 or later generates passwords; set sasl.secretName, or sasl.generate to false for a cluster without logins" }}
 {{- end }}

@@ -36,6 +36,19 @@ extension LogDirectory {
         }
     }
 
+    /// Keeps brokers of 0.4.0 out, which would ignore the journal and the bin. That survives a power loss when this returns.
+    ///
+    /// Only that release reads the file. If it has more than `wordBytesMax`, it leaves the directory unopened and names the file.
+    package func excludePreviousRelease() throws(LogError) {
+        let path = "\(self.path)/metadata-refused"
+        try LogError.storage { () throws(FileSystemError) in
+            guard try self.fileSystem.attributes(path)?.size ?? 0 <= Self.wordBytesMax else { return }
+            let reason = "This directory needs Apus 0.5.0 or later. The disk is sound: keep it, and upgrade the node."
+            let padding = String(repeating: " ", count: Self.wordBytesMax)
+            try self.fileSystem.replaceContents(of: path, with: Array("\(reason)\(padding)\n".utf8))
+        }
+    }
+
     private func words(at path: String) throws(LogError) -> [String] {
         let bytes = try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.contents(of: path, maxBytes: Self.wordBytesMax)
