@@ -23,7 +23,7 @@ struct RouteCall: Sendable {
         "threshold": ["--records", "--bytes", "--seconds", "--window"],
     ]
 
-    static let options = [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options
+    static let options = AdminOutput.options
 
     /// Runs `body` in the session that the options describe.
     static func run<Value: Sendable>(

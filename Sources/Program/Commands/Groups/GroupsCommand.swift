@@ -48,8 +48,7 @@ enum GroupsCommand {
                 "--type", value: "TYPE,...", "Only groups of these types: classic, consumer, share, streams."
             )
             .withOptionalValue,
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options)
+        ] + AdminOutput.options)
 
     private static let describeDeclaration = CommandDeclaration(
         "describe", "Show the offsets, lag and members of a group.",
@@ -78,8 +77,7 @@ enum GroupsCommand {
             OptionDeclaration(
                 "--topic", short: "-t", value: "NAME[:PARTITION,...]", required: true, repeated: true,
                 "The topic, optionally with partitions."),
-            ClientSession.jsonOption, ClientSession.timeoutOption,
-        ] + ClientSession.options)
+        ] + AdminOutput.options)
 
     private static let deleteDeclaration = CommandDeclaration(
         "delete", "Delete groups without members, and their offsets.",

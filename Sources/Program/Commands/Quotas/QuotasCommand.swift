@@ -47,9 +47,7 @@ enum QuotasCommand {
         .flag("--default-ip", "The default of all IP addresses."),
     ]
 
-    private static let listDeclaration = CommandDeclaration(
-        "list", "List all quotas.",
-        options: AdminOutput.options)
+    private static let listDeclaration = CommandDeclaration("list", "List all quotas.", options: AdminOutput.options)
 
     private static let setDeclaration = CommandDeclaration(
         "set", "Set the quotas of a user, a client id, both, or an IP address.", discussion: Self.keys,

@@ -28,10 +28,8 @@ enum ThroughputCommand {
             ])
     }
 
-    private static let options = [ClientSession.jsonOption, ClientSession.timeoutOption] + ClientSession.options
-
     private static let showDeclaration = CommandDeclaration(
-        "show", "Show the limits that apply now, their use, and the schedules.", options: ThroughputCommand.options)
+        "show", "Show the limits that apply now, their use, and the schedules.", options: AdminOutput.options)
 
     private static let rates: [(option: String, rate: ThroughputSettings.Rate, help: String)] = [
         ("produce-reserved", .produceReserved, "The reserved rate of all producers."),
@@ -51,7 +49,7 @@ enum ThroughputCommand {
                     "--unset", value: "SETTING", repeated: true,
                     completion: .choices(ThroughputCommand.rates.map(\.option) + ["edition"]),
                     "Remove a setting. A value in server.properties then applies."),
-            ] + ThroughputCommand.options,
+            ] + AdminOutput.options,
         examples: [
             "apus throughput set --edition standard --produce-reserved 60MB",
             "apus throughput set --unset produce-ceiling",
@@ -72,7 +70,7 @@ enum ThroughputCommand {
             OptionDeclaration("--produce", value: "BYTES_PER_SECOND", "The reserved rate of producers."),
             OptionDeclaration("--fetch", value: "BYTES_PER_SECOND", "The reserved rate of consumers."),
             .flag("--remove", "Remove the schedule."),
-        ] + ThroughputCommand.options,
+        ] + AdminOutput.options,
         exclusive: ["--on", "--at", "--for", "--zone", "--produce", "--fetch"].map { ["--remove", $0] },
         operands: [OperandDeclaration("NAME", "The name of the schedule.")],
         examples: ["apus throughput schedule night --at 02:30 --for 2h --zone Europe/Berlin --produce 200MB"])
