@@ -22,7 +22,7 @@ enum BrokersCommand {
             ])
     }
 
-    /// The API's progress, with the amounts at its start.
+    /// The API's progress, with the replicas and bytes that the brokers had at first.
     private static let drain = Output<DrainProgress>.object("Drain") { o in
         o.include(BrokerRoutes.drain) { $0 }
         o.field("replicas", .int) { $0.replicaCount }

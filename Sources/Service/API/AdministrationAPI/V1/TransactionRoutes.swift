@@ -35,7 +35,7 @@ package enum TransactionRoutes {
         o.field("partitions", V1.partition.list) { $0.partitions }
     }
 
-    /// A producer of a partition, in the same two places.
+    /// A producer of a partition, in the API and in `apus transactions describe --topic --json`.
     package static let producer = Output<PartitionProducer>.object("Producer") { o in
         o.field("producer_id", .int64) { $0.id.rawValue }
         o.field("producer_epoch", .int) { Int($0.epoch.rawValue) }
