@@ -27,6 +27,8 @@ final class ConnectSession {
     private static let pause = Interval.milliseconds(250)
     /// Each costs a request. The values of further plugins are hidden.
     private static let pluginCountMax = 500
+    private static let busy = APIError.conflict(
+        "another change of this connector is under way, for at most three minutes; try again")
 
     init(_ call: Call, cluster: ConnectCluster, transport: any ConnectTransport, inspector: InspectorService?) {
         self.call = call
@@ -47,28 +49,51 @@ final class ConnectSession {
     ///
     /// - Throws: `ConnectFailure`, `CancellationError`, or an `APIError` if a change has lost its lock.
     func send(_ request: ConnectRequest) async throws -> ConnectResponse {
-        let transport = self.transport
-        let cluster = self.cluster
-        let dropped = Result<ConnectResponse, ConnectFailure>.failure(ConnectFailure("this broker is stopping"))
-        var retries = 0
-        while true {
-            let isChange = self.heldLock != nil && request.method != "GET" && request.path.hasPrefix("/connectors")
-            if isChange {
-                guard try await self.perform(.renew) else { throw Self.busy }
-            }
-            let result = await awaitCompletion(ifDropped: dropped) { completion in
-                transport.send(request, to: cluster, completion: completion)
-            }
-            if isChange { self.isChangePending = result.isChangePending }
-            let response = try result.get()
-            // Only the message tells a rebalance from the other meanings of 409 and 500.
-            let message: String = response.body["message"]?.string ?? ""
-            let isUnderWay: Bool = response.status == 409 && !message.hasSuffix("already exists")
-            let isExpected: Bool = response.status == 500 && message.hasSuffix("a rebalance is expected")
-            guard isUnderWay || isExpected, retries < Self.rebalanceRetriesMax else { return response }
-            retries += 1
+        for _ in 0..<Self.rebalanceRetriesMax {
+            let response = try await self.sendOnce(request)
+            guard response.isRebalancing else { return response }
             try await self.call.admin.cluster.sleep(for: Self.pause)
         }
+        return try await self.sendOnce(request)
+    }
+
+    private func sendOnce(_ request: ConnectRequest) async throws -> ConnectResponse {
+        let isChange = self.heldLock != nil && request.method != "GET" && request.path.hasPrefix("/connectors")
+        if isChange, try await !self.perform(.renew) { throw Self.busy }
+        let dropped = Result<ConnectResponse, ConnectFailure>.failure(ConnectFailure("this broker is stopping"))
+        let result = await awaitCompletion(ifDropped: dropped) { [transport, cluster] completion in
+            transport.send(request, to: cluster, completion: completion)
+        }
+        if isChange { self.isChangePending = result.isChangePending }
+        return try result.get()
+    }
+
+    /// Sends a change, and reads the connector until `isDone`. A change may take effect after an error, and the next
+    /// request must not be compared with the old config.
+    private func sendChange(
+        _ request: ConnectRequest, to name: String, success: Int, until isDone: (JSONValue?) -> Bool
+    )
+        async throws -> ConnectResponse
+    {
+        var response: ConnectResponse?
+        var reason = ""
+        do {
+            response = try await self.send(request)
+        } catch let failure as ConnectFailure where failure.mayHaveArrived {
+            reason = failure.reason
+        }
+        if let response, (400..<500).contains(response.status) { return response }
+        for _ in 0..<Self.readBacksMax {
+            let connector: JSONValue?
+            do { connector = try await self.connector(named: name) } catch { break }
+            if isDone(connector) {
+                self.isChangePending = false
+                return ConnectResponse(status: success, body: connector ?? .null)
+            }
+            try await self.call.admin.cluster.sleep(for: Self.pause)
+        }
+        guard let response else { throw ConnectFailure("\(reason); the change may still take effect") }
+        return response
     }
 
     /// Like `send`, and throws a refusal without the secrets of the connector `name`.
@@ -76,22 +101,17 @@ final class ConnectSession {
         let response = try await self.send(request)
         guard !response.isSuccess else { return response }
         // No plugin has run for these, so their messages quote no config.
-        guard let name, response.status != 404, response.status != 409 else { throw Self.refusal(response) { $0 } }
+        guard let name, response.status != 404, response.status != 409 else { throw response.refusal() }
         guard let secrets = try await self.secretsForMessages(of: name) else {
-            throw Self.refusal(response) { _ in "the worker refuses the request; see its log" }
+            throw response.refusal { _ in "the worker refuses the request; see its log" }
         }
-        throw Self.refusal(response) { secrets.shown(message: $0) }
-    }
-
-    private static func refusal(_ response: ConnectResponse, _ show: (String) -> String) -> APIError {
-        let message = response.body["message"]?.string.map(show)
-        return APIError(status: response.status, message ?? "the worker answers with status \(response.status)")
+        throw response.refusal { secrets.shown(message: $0) }
     }
 
     /// The response of `GET /connectors/NAME`, with secrets; nil if there is no such connector.
     private func connector(named name: String) async throws -> JSONValue? {
         let response = try await self.send(ConnectRequest("GET", ConnectRequest.path(ofConnector: name)))
-        guard response.isSuccess || response.status == 404 else { throw Self.refusal(response) { $0 } }
+        guard response.isSuccess || response.status == 404 else { throw response.refusal() }
         return response.isSuccess ? response.body : nil
     }
 
@@ -109,8 +129,7 @@ final class ConnectSession {
                 ConnectRequest("GET", "/connector-plugins/\(plugin.name.percentEncoded)/config\(query)"))
             if response.isSuccess { self.definitions[plugin] = response.body.array }
         }
-        let definitions = self.definitions
-        return try await self.call.compute { ConnectorSecrets(config, definitions: definitions) }
+        return try await self.call.compute { [definitions] in ConnectorSecrets(config, definitions: definitions) }
     }
 
     /// Nil if there is no such connector.
@@ -165,9 +184,7 @@ final class ConnectSession {
         guard let connector else { return nil }
         let isSink: Bool = connector["type"]?.string == "sink"
         guard self.mayReadRecords(of: connector["config"], isSink: isSink) else { return nil }
-        if isSink, !tasks.isEmpty {
-            guard try await self.mayReadRecords(ofTasks: tasks, ofSink: name) else { return nil }
-        }
+        if isSink, !tasks.isEmpty, try await !self.mayReadRecords(ofTasks: tasks, ofSink: name) { return nil }
         return try await self.secrets(of: connector["config"])
     }
 
@@ -175,12 +192,11 @@ final class ConnectSession {
     private func mayReadRecords(ofTasks ids: [Int64], ofSink name: String) async throws -> Bool {
         let response = try await self.send(ConnectRequest("GET", ConnectRequest.path(ofConnector: name) + "/tasks"))
         let tasks: [JSONValue] = response.body.array ?? []
-        for id in ids {
+        return ids.allSatisfy { id in
             // Without a config, its topics are unknown.
             let task: JSONValue? = tasks.first(where: { $0["id"]?["task"]?.integer == id })
-            guard self.mayReadRecords(of: task?["config"], isSink: true) else { return false }
+            return self.mayReadRecords(of: task?["config"], isSink: true)
         }
-        return true
     }
 
     private func mayReadRecords(of config: JSONValue?, isSink: Bool) -> Bool {
@@ -231,20 +247,24 @@ final class ConnectSession {
         let secrets = try await self.secrets(of: change.config.asObject)
         let old = ConnectorConfig(members: current?["config"])
         var isReplaced = false
-        let response = try await self.send(request, to: name, success: current == nil ? 201 : 200) { connector in
+        let response = try await self.sendChange(request, to: name, success: current == nil ? 201 : 200) { connector in
             let config = ConnectorConfig(members: connector?["config"])
             let isDone: Bool = change.changed.allSatisfy { config[$0] == change.config[$0] }
             // With the old config, the worker may only be slow.
             isReplaced = !isDone && config != old
             return isDone
         }
-        if response.isSuccess, isReplaced {
+        guard response.isSuccess else { throw try await self.refusal(response, of: change, secrets) }
+        guard !isReplaced else {
             throw APIError.conflict("another request has changed the connector; check its config, and try again")
         }
-        if response.isSuccess {
-            return ConnectResponse(
-                status: response.status, body: try await self.shown(connector: response.body, named: name))
-        }
+        return ConnectResponse(
+            status: response.status, body: try await self.shown(connector: response.body, named: name))
+    }
+
+    private func refusal(_ response: ConnectResponse, of change: ConnectorChange, _ secrets: ConnectorSecrets)
+        async throws -> APIError
+    {
         // The message may quote a resolved reference. A validation has the errors by key, so most can be shown.
         if response.status == 400, !secrets.referring.isEmpty,
             let plugin = change.config["connector.class"]?.string, Self.isSegment(plugin)
@@ -253,30 +273,28 @@ final class ConnectSession {
             let entries: [JSONValue] = try await self.validate(change, at: path)["configs"]?.array ?? []
             for entry in entries {
                 guard let error = entry["value"]?["errors"]?.strings?.first else { continue }
-                throw APIError.invalid(error, field: entry["value"]?["name"]?.string)
+                return APIError.invalid(error, field: entry["value"]?["name"]?.string)
             }
         }
-        throw Self.refusal(response) { response.status == 409 ? $0 : secrets.shown(message: $0) }
+        return response.refusal { response.status == 409 ? $0 : secrets.shown(message: $0) }
     }
 
     func delete(_ name: String) async throws -> ConnectResponse {
         try await self.lock(name)
         let request = ConnectRequest("DELETE", ConnectRequest.path(ofConnector: name))
-        let response = try await self.send(request, to: name, success: 204) { $0 == nil }
-        guard response.isSuccess else { throw Self.refusal(response) { $0 } }
+        let response = try await self.sendChange(request, to: name, success: 204) { $0 == nil }
+        guard response.isSuccess else { throw response.refusal() }
         return response
     }
 
     func validate(_ change: ConnectorChange, at path: String) async throws -> JSONValue {
         let secrets = try await self.secrets(of: change.config.asObject)
         let response = try await self.send(ConnectRequest("PUT", path, body: change.config.asObject))
-        guard response.isSuccess else { throw Self.refusal(response) { secrets.shown(message: $0) } }
+        guard response.isSuccess else { throw response.refusal { secrets.shown(message: $0) } }
         return try await self.call.compute { secrets.shown(validation: response.body, problems: change.problems) }
     }
 
-    private static var busy: APIError {
-        APIError.conflict("another change of this connector is under way, for at most three minutes; try again")
-    }
+    // MARK: The lock
 
     /// Keeps other brokers and the scaler from changing a connector until `unlock`. Call it before `plan`.
     func lock(_ name: String) async throws {
@@ -312,31 +330,20 @@ final class ConnectSession {
             throw APIError.unavailable("the connector was not changed, because \(error.message); try again")
         }
     }
+}
 
-    /// Sends a change, and reads the connector until `isDone`. A change may take effect after an error, and the next
-    /// request must not be compared with the old config.
-    private func send(_ request: ConnectRequest, to name: String, success: Int, until isDone: (JSONValue?) -> Bool)
-        async throws -> ConnectResponse
-    {
-        var response: ConnectResponse?
-        var reason = ""
-        do {
-            response = try await self.send(request)
-        } catch let failure as ConnectFailure where failure.mayHaveArrived {
-            reason = failure.reason
-        }
-        if let response, (400..<500).contains(response.status) { return response }
-        for _ in 0..<Self.readBacksMax {
-            let connector: JSONValue?
-            do { connector = try await self.connector(named: name) } catch { break }
-            if isDone(connector) {
-                self.isChangePending = false
-                return ConnectResponse(status: success, body: connector ?? .null)
-            }
-            try await self.call.admin.cluster.sleep(for: Self.pause)
-        }
-        guard let response else { throw ConnectFailure("\(reason); the change may still take effect") }
-        return response
+extension ConnectResponse {
+    /// Only the message tells a rebalance from the other meanings of 409 and 500.
+    fileprivate var isRebalancing: Bool {
+        let message: String = self.body["message"]?.string ?? ""
+        if self.status == 409 { return !message.hasSuffix("already exists") }
+        return self.status == 500 && message.hasSuffix("a rebalance is expected")
+    }
+
+    /// The error for the caller, with what `show` leaves of the worker's message.
+    fileprivate func refusal(showing show: (String) -> String = { $0 }) -> APIError {
+        let message = self.body["message"]?.string.map(show)
+        return APIError(status: self.status, message ?? "the worker answers with status \(self.status)")
     }
 }
 
