@@ -32,6 +32,20 @@ final class ConsumerInstance: Sendable {
             default: false
             }
         }
+
+        /// The topics to subscribe to. A pattern matches only those that the caller may read.
+        func subscription(for call: Call) throws(APIError) -> [String] {
+            switch self {
+            case .nothing, .partitions: return []
+            case .topics(let names): return names
+            case .pattern(let pattern):
+                let names = call.node.image.topicIDs.keys.filter {
+                    !InternalTopic.isInternal($0) && pattern.matches($0) && call.allows(.read, on: .topic, $0)
+                }
+                guard names.count <= ConsumerInstance.topicsMax else { throw ConsumerInstance.tooManyMatches }
+                return names.sorted()
+            }
+        }
     }
 
     private struct State {
@@ -90,60 +104,46 @@ final class ConsumerInstance: Sendable {
     }
 
     /// Follows the topics that match the pattern. After a failure of the member, it throws once, and the next call joins again.
-    func rejoinIfNeeded(_ call: Call) async throws(APIError) {
-        try await self.follow(nil, call)
-    }
+    func rejoinIfNeeded(_ call: Call) async throws(APIError) { try await self.follow(nil, call) }
 
     /// - Parameter newSource: nil to keep the source.
     private func follow(_ newSource: Source?, _ call: Call) async throws(APIError) {
         let (former, failure) = try self.state.withLock { state throws(APIError) -> (InstanceMember?, ClientError?) in
             let source = newSource ?? state.source
-            guard state.source.mayBecome(source) else {
-                throw APIError(
-                    status: 409, code: 40903,
-                    "An instance has either topics, a pattern or assignments. Delete its subscription first.")
-            }
-            let topics = state.isClosed ? [] : try Self.topics(of: source, call)
+            guard state.source.mayBecome(source) else { throw Self.otherSource }
+            let topics = state.isClosed ? [] : try source.subscription(for: call)
             let size = SubscriptionBudget.size(of: topics)
             try self.budget.resize(from: state.subscriptionSize, to: size, for: self.account)
             state.subscriptionSize = size
             state.source = source
-            let failure = state.member?.standing.failure
-            let hasOtherRights = state.callerGroups != call.caller.groups
-            state.callerGroups = call.caller.groups
-            let hasChanged = topics != state.member?.topics ?? [] || failure != nil || hasOtherRights
-            let former = hasChanged ? state.member.take() : nil
-            if hasChanged, !topics.isEmpty, failure == nil {
-                let node = call.node
-                state.member = InstanceMember(
-                    of: self.group, topics: topics, self.clients.makeClient(as: call.caller),
-                    topicID: { node.image.topicIDs[$0] })
-            }
-            if case .partitions(let partitions) = state.source {
-                if partitions != state.positions.partitions { state.positions.assign(partitions, keepsPositions: true) }
-            } else if hasChanged || state.member == nil {
-                state.assignment = 0
-                state.positions.assign([], keepsPositions: false)
-            }
-            return (former, former?.topics == topics ? failure : nil)
+            return self.updateMember(in: &state, topics: topics, call)
         }
         if let former { await awaitCompletion(ifDropped: ()) { done in former.leave { done(()) } } }
         if let failure { throw failure.apiError }
     }
 
-    private static func topics(of source: Source, _ call: Call) throws(APIError) -> [String] {
-        switch source {
-        case .nothing, .partitions: return []
-        case .topics(let names): return names
-        case .pattern(let pattern):
-            let names = call.node.image.topicIDs.keys.filter {
-                !InternalTopic.isInternal($0) && pattern.matches($0) && call.allows(.read, on: .topic, $0)
-            }
-            guard names.count <= Self.topicsMax else {
-                throw APIError(status: 422, "The pattern matches more than \(Self.topicsMax) topics. Narrow it.")
-            }
-            return names.sorted()
+    /// Replaces the member if the topics or the caller's groups have changed, and removes one that has failed.
+    ///
+    /// - Returns: the member that must leave, and its failure if the instance still wants the same topics.
+    private func updateMember(in state: inout State, topics: [String], _ call: Call) -> (InstanceMember?, ClientError?)
+    {
+        let failure = state.member?.standing.failure
+        let isOutdated =
+            topics != state.member?.topics ?? [] || state.callerGroups != call.caller.groups || failure != nil
+        state.callerGroups = call.caller.groups
+        let former = isOutdated ? state.member.take() : nil
+        if isOutdated, !topics.isEmpty, failure == nil {
+            state.member = InstanceMember(
+                of: self.group, topics: topics, self.clients.makeClient(as: call.caller),
+                topicID: { [node = call.node] in node.image.topicIDs[$0] })
         }
+        if case .partitions(let partitions) = state.source {
+            if partitions != state.positions.partitions { state.positions.assign(partitions, keepsPositions: true) }
+        } else if isOutdated || state.member == nil {
+            state.assignment = 0
+            state.positions.assign([], keepsPositions: false)
+        }
+        return (former, former?.topics == topics ? failure : nil)
     }
 
     /// Leaves the group for good.
@@ -163,14 +163,7 @@ final class ConsumerInstance: Sendable {
     func seek(_ offsets: [TopicPartition: Offset], in image: MetadataImage) throws(APIError) {
         try self.state.withLock { state throws(APIError) in
             state.followMember()
-            do throws(InstancePositions.Unassigned) {
-                try state.positions.seek(offsets, in: image)
-            } catch {
-                throw APIError(
-                    status: 409, code: 40903,
-                    "\(error.partition) is not assigned to the instance. After a subscription, fetch records until it is."
-                )
-            }
+            try state.positions.seek(offsets, in: image)
         }
     }
 
@@ -221,6 +214,11 @@ final class ConsumerInstance: Sendable {
         if given == nil { self.state.withLock { $0.positions.committed(at: revision) } }
     }
 
+    private static let otherSource = APIError(
+        status: 409, code: 40903,
+        "An instance has either topics, a pattern or assignments. Delete its subscription first.")
+    private static let tooManyMatches = APIError(
+        status: 422, "The pattern matches more than \(ConsumerInstance.topicsMax) topics. Narrow it.")
     private static let fenced = APIError(
         status: 409, code: 40903,
         "Nothing is committed, because the group has rebalanced or has other members. Fetch records, and commit again.")

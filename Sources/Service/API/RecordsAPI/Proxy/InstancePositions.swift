@@ -45,20 +45,18 @@ struct InstancePositions: Sendable {
     }
 
     /// - Parameter image: has the topics that the offsets belong to. A partition of another topic loses its position.
-    /// - Throws: the first partition that is not assigned; nothing has changed then.
-    mutating func seek(_ offsets: [TopicPartition: Offset], in image: MetadataImage) throws(Unassigned) {
+    /// - Throws: 409 for the first partition that is not assigned; nothing has changed then.
+    mutating func seek(_ offsets: [TopicPartition: Offset], in image: MetadataImage) throws(APIError) {
         if let other = offsets.keys.sorted().first(where: { self.byPartition[$0] == nil }) {
-            throw Unassigned(partition: other)
+            throw APIError(
+                status: 409, code: 40903,
+                "\(other) is not assigned to the instance. After a subscription, fetch records until it is.")
         }
         for (partition, offset) in offsets {
             let position: Position? = image.topicIDs[partition.topic].map { Position(offset: offset, topic: $0) }
             self.byPartition.updateValue(position, forKey: partition)
         }
         self.revision += 1
-    }
-
-    struct Unassigned: Error {
-        let partition: TopicPartition
     }
 
     /// What a poll, or one of its rounds, has read.
