@@ -15,7 +15,8 @@ enum NodeRun {
         _ configuration: BrokerConfiguration, logs: LogSink, endsAtHangUp: Bool = false, started: () -> Void = {}
     ) throws -> Int32 {
         let node = try NodeServer(
-            configuration: configuration, logs: logs, services: ServiceAssembly.components(for:),
+            configuration: configuration, logs: logs,
+            services: { host throws(StartError) in try ServiceAssembly.components(for: host) },
             controllerServices: ServiceAssembly.components(forController:))
         ProcessMetrics.register(in: node.metrics)
         let monitoring = try configuration.httpListener.map { address in

@@ -19,17 +19,13 @@ package struct ServiceAssembly {
     private var components: [any NodeComponent] = []
     private var sharedClients: ServiceClients?
 
-    /// The components for a process, whose loops have threads.
-    package static func components(for host: ServiceHost) throws(StartError) -> [any NodeComponent] {
-        try self.components(for: host, makeLoop: EventLoop.init(name:), makeEnvironment: nil)
-    }
-
-    /// The components on the loops that `makeLoop` creates.
+    /// The components of a broker. The simulator passes its own loops.
     ///
     /// - Parameter makeEnvironment: replaces what inspection needs of a real host.
     package static func components(
-        for host: ServiceHost, makeLoop: @escaping (_ name: String) throws(SystemError) -> EventLoop,
-        makeEnvironment: (() -> InspectorParts.Environment)?
+        for host: ServiceHost,
+        makeLoop: @escaping (_ name: String) throws(SystemError) -> EventLoop = EventLoop.init(name:),
+        makeEnvironment: (() -> InspectorParts.Environment)? = nil
     ) throws(StartError) -> [any NodeComponent] {
         var assembly = ServiceAssembly(host: host, makeLoop: makeLoop, makeEnvironment: makeEnvironment)
         do {
@@ -54,59 +50,61 @@ package struct ServiceAssembly {
 
     /// The list of services.
     private mutating func assemble() throws(StartError) {
-        let leases = self.add(
-            LeaseDriver(
-                configuration: self.host.configuration, gate: self.host.meters.throughput, calls: self.host.calls,
-                metadata: self.host.metadata, platform: self.host.platform, log: self.host.logs.logger("broker"),
-                metrics: self.host.metrics))
-        let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
+        let host = self.host
+        let leases = LeaseDriver(
+            configuration: host.configuration, gate: host.meters.throughput, calls: host.calls, metadata: host.metadata,
+            platform: host.platform, log: host.logs.logger("broker"), metrics: host.metrics)
+        self.add(leases)
+        let inspector = host.configuration.inspection.isEnabled ? try self.addInspector() : nil
         if let inspector { try self.addMetering(leases, inspector) }
-        ScramCredentials(metadata: self.host.metadata).serveComparisons(on: self.host.calls)
+        ScramCredentials(metadata: host.metadata).serveComparisons(on: host.calls)
         let tables = self.makeTableMonitor(inspector)
-        let connectURLs = self.host.configuration.connectAllowedURLs
-        // A simulated broker does not get the service loop only for its store.
-        let showsTables = tables != nil && self.makeEnvironment == nil
-        let takesCommands =
-            inspector != nil || self.host.coordinators.schemas.isEnabled
-            || self.host.configuration.mirrorDirectory != nil || !connectURLs.isEmpty || showsTables
-        if !takesCommands { Mirrors.serveReadOnlyTopics(on: self.host.calls, metadata: self.host.metadata) }
-        guard takesCommands || self.host.configuration.management.isEnabled else { return }
-        let virtual = self.host.platform.clock.host == nil ? nil : self.host.platform.computing
+        if !self.takesCommands { Mirrors.serveReadOnlyTopics(on: host.calls, metadata: host.metadata) }
+        guard self.takesCommands || host.configuration.management.isEnabled else { return }
+
+        let virtual = host.platform.clock.host == nil ? nil : host.platform.computing
         let node = APINode(
-            id: self.host.configuration.nodeID, clusterID: self.host.clusterID, authorizer: self.host.access.authorizer,
-            metadata: self.host.metadata, virtual: virtual)
+            id: host.configuration.nodeID, clusterID: host.clusterID, authorizer: host.access.authorizer,
+            metadata: host.metadata, virtual: virtual)
         let schemas = RegistryAccess(
-            self.host.coordinators.schemas, catalog: self.host.schemaGate.catalog, clients: try self.clients())
-        let records = RecordsRoutes(reports: self.host.reports, schemas: schemas)
+            host.coordinators.schemas, catalog: host.schemaGate.catalog, clients: try self.clients())
+        let records = RecordsRoutes(reports: host.reports, schemas: schemas)
         // Commands reach these routes over their Kafka connection too.
-        var commandRoutes =
-            (InspectionRoutes(inspector).all + UsageRoutes(inspector).all).map(\.inTurns)
-            + ThroughputRoutes(leases: leases).all
-            + RecoveryRoutes(recoveries: self.host.recoveries, reports: self.host.reports).all.map(\.inTurns)
-            + SchemaRoutes(schemas).all + (try self.addMirrors(inspector, schemas))
-        let connect = ConnectRoutes(
-            allowedURLs: connectURLs, transport: WebConnectTransport(allowedURLs: connectURLs),
-            reports: self.host.reports, inspector: inspector)
-        commandRoutes += connect.all
+        var commandRoutes = (InspectionRoutes(inspector).all + UsageRoutes(inspector).all).map(\.inTurns)
+        commandRoutes += ThroughputRoutes(leases: leases).all
+        commandRoutes += RecoveryRoutes(recoveries: host.recoveries, reports: host.reports).all.map(\.inTurns)
+        commandRoutes += SchemaRoutes(schemas).all
+        commandRoutes += try self.addMirrors(inspector, schemas)
+        let urls = host.configuration.connectAllowedURLs
+        let transport = WebConnectTransport(allowedURLs: urls)
+        commandRoutes +=
+            ConnectRoutes(allowedURLs: urls, transport: transport, reports: host.reports, inspector: inspector).all
         commandRoutes += TableRoutes(tables).all.map(\.inTurns)
-        if takesCommands {
+        if self.takesCommands {
             let router = Router(node: node, routes: commandRoutes + records.groupReads.map(\.inTurns))
-            CommandExchange.serve(on: self.host.calls, with: router, clients: try self.clients())
+            CommandExchange.serve(on: host.calls, with: router, clients: try self.clients())
         }
-        guard self.host.configuration.management.isEnabled else { return }
-        var routes = AdministrationRoutes.all(reports: self.host.reports, notes: inspector)
-        routes += SessionRoutes.all + commandRoutes
-        let settings = self.host.configuration.settings
-        let instances = ConsumerInstances(
-            clients: try self.clients(), control: self.host.platform.control,
-            countMax: settings.int("apus.rest.consumer.instances.max"),
-            idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))), metrics: self.host.metrics)
-        let memory = self.host.configuration.memory
+        guard host.configuration.management.isEnabled else { return }
+
+        var routes =
+            AdministrationRoutes.all(reports: host.reports, notes: inspector) + SessionRoutes.all + commandRoutes
+        let memory = host.configuration.memory
         let threads = SearchThreads(
             fetchedBytes: memory[.httpFetches], matchBytes: memory[.httpMatches], virtual: virtual)
-        routes += records.all(with: self.add(instances), threads: threads)
+        routes += records.all(with: try self.addConsumerInstances(), threads: threads)
         try self.addManagementServer(Router(node: node, routes: routes))
     }
+
+    /// Whether a service is enabled that commands reach over their Kafka connection.
+    private var takesCommands: Bool {
+        let configuration = self.host.configuration
+        // A simulated broker does not get the service loop only for its store.
+        let showsTables = self.host.tables != nil && self.makeEnvironment == nil
+        return configuration.inspection.isEnabled || self.host.coordinators.schemas.isEnabled || showsTables
+            || configuration.mirrorDirectory != nil || !configuration.connectAllowedURLs.isEmpty
+    }
+
+    private var pace: Pace { Pace(interval: self.host.configuration.inspection.interval) }
 
     private mutating func addInspector() throws(StartError) -> InspectorService {
         let (host, clients) = (self.host, try self.clients())
@@ -117,17 +115,15 @@ package struct ServiceAssembly {
             configuration: host.configuration, platform: host.platform, metrics: host.metrics,
             broker: BrokerSampler(
                 replication: host.replication, metadata: host.metadata, traffic: host.meters.traffic,
-                coordinators: host.coordinators, store: host.store, reports: host.reports,
-                metrics: host.metrics))
+                coordinators: host.coordinators, store: host.store, reports: host.reports, metrics: host.metrics))
         let environment = try InspectorParts.Environment(
             configuration: host.configuration, clusterID: host.clusterID, sampler: sampler, reports: host.reports,
             metadata: host.metadata, platform: host.platform, loop: clients.loop, log: host.logs.logger("inspection"))
         let inspector = self.add(InspectorService(on: host, clients: clients, environment: environment))
         if let store = host.platform.objectStore {
-            let pace = Pace(interval: host.configuration.inspection.interval)
             inspector.add(
                 local: StoreProbe(
-                    store, broker: host.configuration.nodeID, replication: host.replication, pace: pace,
+                    store, broker: host.configuration.nodeID, replication: host.replication, pace: self.pace,
                     loop: clients.loop, metrics: host.metrics))
         }
         return inspector
@@ -135,13 +131,12 @@ package struct ServiceAssembly {
 
     private mutating func addMetering(_ leases: LeaseDriver, _ inspector: InspectorService) throws(StartError) {
         let host = self.host
-        inspector.add(ThroughputChecks(leases: leases, pace: Pace(interval: host.configuration.inspection.interval)))
+        inspector.add(ThroughputChecks(leases: leases, pace: self.pace))
         self.add(
             LedgerDriver(
                 replication: host.replication, meter: host.meters.usage, leases: leases, inspector: inspector,
-                loop: try self.clients().loop,
-                control: host.platform.control, process: host.platform.seed >> 32, metrics: host.metrics,
-                tables: host.tables))
+                loop: try self.clients().loop, control: host.platform.control, process: host.platform.seed >> 32,
+                metrics: host.metrics, tables: host.tables))
     }
 
     private mutating func addMirrors(_ inspector: InspectorService?, _ schemas: RegistryAccess) throws(StartError)
@@ -164,20 +159,28 @@ package struct ServiceAssembly {
         }
         if let service {
             self.add(service)
-            inspector?.add(local: service.findings(pace: Pace(interval: host.configuration.inspection.interval)))
+            inspector?.add(local: service.findings(pace: self.pace))
         }
         return MirrorRoutes(mirrors, seed: ~host.platform.seed).all
     }
 
     /// Nil without an object store.
     private func makeTableMonitor(_ inspector: InspectorService?) -> TableMonitor? {
-        let host = self.host
-        guard let tables = host.tables else { return nil }
+        guard let tables = self.host.tables else { return nil }
         let monitor = TableMonitor(
-            tables: tables, metadata: host.metadata, calls: host.calls,
-            pace: Pace(interval: host.configuration.inspection.interval), metrics: host.metrics)
+            tables: tables, metadata: self.host.metadata, calls: self.host.calls, pace: self.pace,
+            metrics: self.host.metrics)
         inspector?.add(monitor)
         return monitor
+    }
+
+    private mutating func addConsumerInstances() throws(StartError) -> ConsumerInstances {
+        let settings = self.host.configuration.settings
+        let instances = ConsumerInstances(
+            clients: try self.clients(), control: self.host.platform.control,
+            countMax: settings.int("apus.rest.consumer.instances.max"),
+            idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))), metrics: self.host.metrics)
+        return self.add(instances)
     }
 
     private mutating func addManagementServer(_ router: Router) throws(StartError) {
