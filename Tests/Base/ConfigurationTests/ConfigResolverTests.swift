@@ -1,5 +1,6 @@
-import Configuration
 import Testing
+
+@testable import Configuration
 
 @Suite("Configuration descriptions")
 struct ConfigResolverTests {

@@ -1,8 +1,9 @@
 import Core
 import Inspection
 import Messages
-import Metadata
 import Testing
+
+@testable import Metadata
 
 @Suite struct PrincipalCheckTests {
     @Test("tells names that can match from those that cannot")

@@ -1,6 +1,7 @@
 import Core
-import Mirroring
 import Testing
+
+@testable import Mirroring
 
 private func partition(_ index: Int32) -> TopicIDPartition {
     TopicIDPartition(topicID: .zero, partition: PartitionIndex(index))

@@ -1,9 +1,10 @@
 import Core
 import Metadata
 import Mirroring
-import Schemas
 import Testing
 import Wire
+
+@testable import Schemas
 
 struct FollowingTests {
     private let partition = TopicPartition(topic: "orders", partition: 0)

@@ -2,11 +2,12 @@ import Core
 import Inspection
 import Messages
 import Metadata
-import Mirroring
 import Replication
 import Schemas
 import Testing
 import Wire
+
+@testable import Mirroring
 
 /// Drives the copy of one partition, whose log commits at once. Each input returns its effects in words.
 private final class Driver: CopyView {

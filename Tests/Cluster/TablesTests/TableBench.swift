@@ -1,9 +1,10 @@
 import Core
 import Messages
 import Metadata
-import Tables
 import Testing
 import Wire
+
+@testable import Tables
 
 /// A coordinator with a store and a log in memory, for a topic with one partition.
 final class TableBench {

@@ -1,9 +1,10 @@
 import Core
 import Messages
 import Metadata
-import Tables
 import Testing
 import Wire
+
+@testable import Tables
 
 @Suite("The coordinator of tables")
 struct TableCoordinatorTests {

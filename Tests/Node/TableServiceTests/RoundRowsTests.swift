@@ -1,12 +1,12 @@
 import Core
 import Log
 import Metadata
-import Tables
 import TestSupport
 import Testing
 import Wire
 
 @testable import TableService
+@testable import Tables
 
 @Suite struct RoundRowsTests {
     private let hash = KeyHash(secret: (1, 2))

@@ -1,7 +1,8 @@
-import Commands
 import Configuration
 import Core
 import Testing
+
+@testable import Commands
 
 /// Values and files as Kafka's tools take them.
 struct KafkaFormsTests {

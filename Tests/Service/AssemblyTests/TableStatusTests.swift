@@ -2,8 +2,9 @@ import Core
 import Inspection
 import Metadata
 import Operations
-import Tables
 import Testing
+
+@testable import Tables
 
 struct TableStatusTests {
     private static let pace = Pace(interval: .seconds(60))

@@ -21,10 +21,6 @@ package struct PrincipalMapping: Equatable, Sendable {
         /// The rule and the error.
         package var message: String
 
-        package init(message: String) {
-            self.message = message
-        }
-
         package var description: String { self.message }
     }
 

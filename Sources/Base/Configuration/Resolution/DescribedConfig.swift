@@ -31,12 +31,6 @@ package struct DescribedConfig: Hashable, Sendable {
         /// Nil for secrets.
         package var value: String?
         package var source: ConfigSource
-
-        package init(name: String, value: String?, source: ConfigSource) {
-            self.name = name
-            self.value = value
-            self.source = source
-        }
     }
 }
 

@@ -45,16 +45,10 @@ package struct WebRequest: Sendable {
 package struct WebResponse: Sendable {
     package var status: Int
     /// Names are in lower case.
-    package var headers: [String: String]
+    package var headers: [String: String] = [:]
     package var body: ByteSlice
     /// The seconds that `Retry-After` asks for, as a number or as a date; nil if it asks for no pause.
     package var retryAfterSeconds: Int64?
-
-    package init(status: Int, headers: [String: String] = [:], body: ByteSlice) {
-        self.status = status
-        self.headers = headers
-        self.body = body
-    }
 
     /// The body as UTF-8.
     package var text: String { self.body.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }

@@ -31,12 +31,6 @@ package struct ReplicaPlacer {
         package var id: NodeID
         package var rack: String?
         package var isFenced: Bool
-
-        package init(id: NodeID, rack: String?, isFenced: Bool) {
-            self.id = id
-            self.rack = rack
-            self.isFenced = isFenced
-        }
     }
 
     /// A placement that is not possible, with Kafka's error message.

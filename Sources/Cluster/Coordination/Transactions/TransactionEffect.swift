@@ -57,21 +57,6 @@ package struct TransactionMarkers: Hashable, Sendable {
     package var committedAt: Timestamp?
     /// When the committed transaction began; nil for an abort.
     package var startedAt: Timestamp?
-
-    package init(
-        transactionalID: String, producer: TransactionalProducer, isCommit: Bool, coordinatorEpoch: LeaderEpoch,
-        transactionVersion: Int16, partitions: [TopicPartition], committedAt: Timestamp? = nil,
-        startedAt: Timestamp? = nil
-    ) {
-        self.transactionalID = transactionalID
-        self.producer = producer
-        self.isCommit = isCommit
-        self.coordinatorEpoch = coordinatorEpoch
-        self.transactionVersion = transactionVersion
-        self.partitions = partitions
-        self.committedAt = committedAt
-        self.startedAt = startedAt
-    }
 }
 
 /// The result of one marker.

@@ -37,8 +37,6 @@ package struct Assessment: Hashable, Sendable {
     package var disks: [DiskForecast] = []
     package var lags: [GroupBacklog] = []
     package var advice: [Advice] = []
-
-    package init() {}
 }
 
 /// Makes the assessment of an inspection. It remembers since when topics have had no new records.

@@ -25,8 +25,6 @@ package struct ProbeOrigins: Hashable, Sendable {
     package internal(set) var cluster: Timestamp?
     package internal(set) var zones: [String: Timestamp] = [:]
 
-    package init() {}
-
     /// Takes the first good rounds that brokers report, and forgets zones without brokers.
     package mutating func take(_ rounds: [(zone: String?, time: Timestamp)], zones existing: [String]) {
         self.cluster = self.cluster ?? rounds.map(\.time).min()

@@ -28,12 +28,6 @@ package struct Release: Equatable, Sendable {
         /// Whether the pod template itself says that the cluster has run.
         package var saysClusterExists = false
 
-        package init(name: String, ids: Range<Int>, isController: Bool) {
-            self.name = name
-            self.ids = ids
-            self.isController = isController
-        }
-
         /// The name of the pod of a node.
         package func pod(_ id: Int) -> String { "\(self.name)-\(id)" }
     }
@@ -56,13 +50,6 @@ package struct Release: Equatable, Sendable {
         package var address: String?
         /// The security protocol with which it reaches the controllers.
         package var securityProtocol: String?
-
-        package init(name: String, uid: String, revision: String, state: State) {
-            self.name = name
-            self.uid = uid
-            self.revision = revision
-            self.state = state
-        }
     }
 
     package init(sets: [StatefulSet], pods: [Pod]) {

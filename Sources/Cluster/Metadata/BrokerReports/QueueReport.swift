@@ -48,11 +48,6 @@ package struct ReportedQueue<Entry: Hashable & ReportPart>: Hashable, Sendable {
         let ids = Set(fitting.map(\.key))
         return groups.map { ReportedQueue(id: $0.text, entries: ids.contains($0) ? $1.map(\.entry) : nil) }
     }
-
-    package init(id: String, entries: [Entry]?) {
-        self.id = id
-        self.entries = entries
-    }
 }
 
 /// How far a share group has come in a partition, as its share coordinator has stored it.

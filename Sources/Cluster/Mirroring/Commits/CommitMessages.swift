@@ -8,14 +8,6 @@ package struct StagedCommit: Equatable, Sendable {
     package var time: Timestamp
     /// Whether its epoch is above that of its records, so that no other transaction of the producer ends with it.
     package var hasOwnEpoch: Bool
-
-    package init(offset: Offset, producer: ProducerID, epoch: Int32, time: Timestamp, hasOwnEpoch: Bool) {
-        self.offset = offset
-        self.producer = producer
-        self.epoch = epoch
-        self.time = time
-        self.hasOwnEpoch = hasOwnEpoch
-    }
 }
 
 /// What the leader of a partition has fetched.
@@ -37,23 +29,12 @@ package struct StageReport: Equatable, Sendable {
     package var commits: [StagedCommit] = []
     /// The producers with an open transaction after all that was fetched.
     package var openProducers: [ProducerID] = []
-
-    package init(id: TopicIDPartition, leaderEpoch: LeaderEpoch, state: State) {
-        self.id = id
-        self.leaderEpoch = leaderEpoch
-        self.state = state
-    }
 }
 
 /// Lets a partition append its commits up to and including an offset.
 package struct CommitRelease: Hashable, Sendable {
     package var id: TopicIDPartition
     package var lastOffset: Offset
-
-    package init(id: TopicIDPartition, lastOffset: Offset) {
-        self.id = id
-        self.lastOffset = lastOffset
-    }
 }
 
 /// Asks every broker for its stages.

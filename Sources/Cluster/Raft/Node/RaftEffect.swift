@@ -62,11 +62,4 @@ package struct LeaderChange: Hashable, Sendable {
     /// The voters that the directory was formatted with, if the log is empty. The KRaftVersion and Voters records then
     /// follow in the same batch.
     package var initialVoters: VoterSet?
-
-    package init(epoch: LeaderEpoch, leaderID: NodeID, voters: [ReplicaKey], grantingVoters: [ReplicaKey]) {
-        self.epoch = epoch
-        self.leaderID = leaderID
-        self.voters = voters
-        self.grantingVoters = grantingVoters
-    }
 }

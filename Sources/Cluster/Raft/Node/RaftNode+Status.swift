@@ -24,11 +24,6 @@ package struct RaftStatus: Hashable, Sendable {
     /// The leader, if it has answered the latest fetch or is this replica and has a majority.
     package var leaderID: NodeID?
     package var membership: Membership
-
-    package init(leaderID: NodeID?, membership: Membership) {
-        self.leaderID = leaderID
-        self.membership = membership
-    }
 }
 
 extension RaftNode {

@@ -10,15 +10,6 @@ package struct FollowerPosition: Equatable, Sendable {
     package var lastFetchedEpoch: LeaderEpoch?
     /// The log start offset of the follower.
     package var logStartOffset: Offset
-
-    package init(
-        leaderEpoch: LeaderEpoch, fetchOffset: Offset, lastFetchedEpoch: LeaderEpoch?, logStartOffset: Offset
-    ) {
-        self.leaderEpoch = leaderEpoch
-        self.fetchOffset = fetchOffset
-        self.lastFetchedEpoch = lastFetchedEpoch
-        self.logStartOffset = logStartOffset
-    }
 }
 
 /// The settings of replica fetching.

@@ -73,23 +73,12 @@ package struct CachedLog: Sendable {
         package let isHit: Bool
         /// A reader at the end of the log needs no `trim`, because the writes cause enough of them.
         package let isTrimDue: Bool
-
-        package init(isHit: Bool, isTrimDue: Bool) {
-            self.isHit = isHit
-            self.isTrimDue = isTrimDue
-        }
     }
 
     package struct OnTrim: Hashable, Sendable {
-        package var release: [Range<Int>]
-        package var load: [Range<Int>]
-        package var kept: CacheSizes
-
-        package init(release: [Range<Int>] = [], load: [Range<Int>] = [], kept: CacheSizes = CacheSizes()) {
-            self.release = release
-            self.load = load
-            self.kept = kept
-        }
+        package var release: [Range<Int>] = []
+        package var load: [Range<Int>] = []
+        package var kept: CacheSizes = CacheSizes()
     }
 
     /// - Parameter blocks: those of a log that was just opened. Only the last one counts as cached.

@@ -3,10 +3,6 @@ package import Core
 /// Identifies a proposed ISR change of a replica.
 package struct ISRProposalID: Hashable, Sendable {
     package var rawValue: UInt64
-
-    package init(rawValue: UInt64) {
-        self.rawValue = rawValue
-    }
 }
 
 /// An ISR change that the leader requests from the controller: one partition of `AlterPartitionRequest`.
@@ -19,11 +15,6 @@ package struct ISRProposal: Equatable, Sendable {
     package struct Member: Equatable, Sendable {
         package var id: NodeID
         package var brokerEpoch: BrokerEpoch
-
-        package init(id: NodeID, brokerEpoch: BrokerEpoch) {
-            self.id = id
-            self.brokerEpoch = brokerEpoch
-        }
     }
 
     package var id: ISRProposalID
@@ -35,18 +26,6 @@ package struct ISRProposal: Equatable, Sendable {
     package var recoveryState: LeaderRecoveryState
     /// The proposal must not be sent before this time, because a retry waits for the backoff.
     package var notBefore: Instant
-
-    package init(
-        id: ISRProposalID, leaderEpoch: LeaderEpoch, partitionEpoch: PartitionEpoch, isr: [Member],
-        recoveryState: LeaderRecoveryState, notBefore: Instant
-    ) {
-        self.id = id
-        self.leaderEpoch = leaderEpoch
-        self.partitionEpoch = partitionEpoch
-        self.isr = isr
-        self.recoveryState = recoveryState
-        self.notBefore = notBefore
-    }
 }
 
 /// The response of the controller to a proposal.

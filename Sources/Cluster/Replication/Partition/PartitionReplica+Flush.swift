@@ -7,11 +7,6 @@ package struct DueFlush: Equatable, Sendable {
     package var durableEnd: Offset
     /// The log must be flushed up to this offset.
     package var endOffset: Offset
-
-    package init(durableEnd: Offset, endOffset: Offset) {
-        self.durableEnd = durableEnd
-        self.endOffset = endOffset
-    }
 }
 
 extension PartitionReplica {

@@ -9,12 +9,6 @@ package struct ListOffsetsLimit: Equatable, Sendable {
     /// match below `lastFetchableOffset`, then return OFFSET_NOT_AVAILABLE (LEADER_NOT_AVAILABLE before version 5).
     /// EARLIEST is not affected (KIP-207).
     package var isAwaitingHighWatermark: Bool
-
-    package init(lastFetchableOffset: Offset, leaderEpoch: LeaderEpoch, isAwaitingHighWatermark: Bool) {
-        self.lastFetchableOffset = lastFetchableOffset
-        self.leaderEpoch = leaderEpoch
-        self.isAwaitingHighWatermark = isAwaitingHighWatermark
-    }
 }
 
 /// The result of an offset request.

@@ -18,10 +18,6 @@ package struct OfflineRole: Equatable, Sendable {
 package struct FollowerRole: Equatable, Sendable {
     /// The leader, or `NodeID.none` if the partition has no leader.
     package var leader: NodeID
-
-    package init(leader: NodeID) {
-        self.leader = leader
-    }
 }
 
 /// A replica that accepts appends.

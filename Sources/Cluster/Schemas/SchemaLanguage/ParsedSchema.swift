@@ -74,13 +74,6 @@ package struct SchemaField: Hashable, Sendable {
     package var type: String
     package var defaultValue: ExactJSON?
     package var doc: String?
-
-    package init(path: [String], type: String, defaultValue: ExactJSON? = nil, doc: String? = nil) {
-        self.path = path
-        self.type = type
-        self.defaultValue = defaultValue
-        self.doc = doc
-    }
 }
 
 /// A schema that another one refers to.
@@ -88,11 +81,6 @@ package struct SchemaImport<Schema: Sendable>: Sendable {
     /// The import path in Protobuf, the URL in JSON Schema, the type name in Avro.
     package let name: String
     package let schema: Schema
-
-    package init(name: String, schema: Schema) {
-        self.name = name
-        self.schema = schema
-    }
 }
 
 /// The positions that lead from the messages of a Protobuf file through nested ones to that of a record. The other formats

@@ -13,13 +13,6 @@ package struct PartitionSpec: Hashable, Sendable {
         /// A valid name in Avro.
         package var name: String
         package var transform: PartitionTransform
-
-        package init(sourceID: Int32, id: Int32, name: String, transform: PartitionTransform) {
-            self.sourceID = sourceID
-            self.id = id
-            self.name = name
-            self.transform = transform
-        }
     }
 
     /// Every table has this spec, for the rows that fit no partition.

@@ -12,11 +12,6 @@ package struct PartitionTerm: Hashable, Sendable, CustomStringConvertible {
     private static let bucketCountMax = 1000
     private static let offsetWidthMin: Int32 = 100_000
 
-    package init(transform: PartitionTransform, column: String) {
-        self.transform = transform
-        self.column = column
-    }
-
     /// Parses terms with commas between them. An empty text and `none` have no terms.
     package static func parse(_ config: String) throws(IcebergError) -> [PartitionTerm] {
         if config.trimmed.isEmpty || config.trimmed == "none" { return [] }

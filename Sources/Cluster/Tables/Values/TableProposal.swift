@@ -115,27 +115,15 @@ package struct TableRange: Equatable, Sendable {
     /// It is before `start` only if the log has diverged.
     package var end: TablePosition
     /// The offsets that were deleted before the leader read them, or that it could not apply.
-    package var skippedCount: Int64
+    package var skippedCount: Int64 = 0
     /// The offsets that the log has lost after the table had read them or their markers, unless a cut undoes all their effects.
-    package var divergedCount: Int64
+    package var divergedCount: Int64 = 0
     /// Whether a keyed table has found keys that clients would now send to another partition.
     package var hasMovedKeys = false
     /// The offsets before `start` at which the log may have the records of a rival recovery. The leader cannot tell.
     package var doubtedCount: Int64 = 0
     /// Whether the proposal removes the rows of a `TableCut`.
     package var isCut = false
-
-    package init(
-        partition: PartitionIndex, leaderEpoch: LeaderEpoch, start: TablePosition?, end: TablePosition,
-        skippedCount: Int64 = 0, divergedCount: Int64 = 0
-    ) {
-        self.partition = partition
-        self.leaderEpoch = leaderEpoch
-        self.start = start
-        self.end = end
-        self.skippedCount = skippedCount
-        self.divergedCount = divergedCount
-    }
 }
 
 /// Why a request to the coordinator has no result.

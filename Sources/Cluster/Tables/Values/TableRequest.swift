@@ -36,19 +36,7 @@ package struct TableState: Equatable, Sendable {
     /// A partition without a position begins at its log start.
     package var positions: [PartitionIndex: TablePosition]
     /// The data and delete files that may concern the requested partitions, by key. Only partitions and offsets have statistics.
-    package var files: [TableFile]
-
-    package init(
-        generation: Int64, location: TableLocation, columns: TableColumns, spec: PartitionSpec,
-        positions: [PartitionIndex: TablePosition], files: [TableFile] = []
-    ) {
-        self.generation = generation
-        self.location = location
-        self.columns = columns
-        self.spec = spec
-        self.positions = positions
-        self.files = files
-    }
+    package var files: [TableFile] = []
 }
 
 /// Files whose remaining rows a broker writes again. Its proposal removes all of them.
@@ -58,11 +46,4 @@ package struct TableMerge: Equatable, Sendable {
     package var columns: TableColumns
     /// Data files of one table partition, oldest first, and then their delete files.
     package var files: [TableFile]
-
-    package init(generation: Int64, location: TableLocation, columns: TableColumns, files: [TableFile]) {
-        self.generation = generation
-        self.location = location
-        self.columns = columns
-        self.files = files
-    }
 }

@@ -23,26 +23,6 @@ package struct TableSummary: Equatable, Sendable {
     package var keysMovedAt: Timestamp?
     /// When a leader last could not tell whether its log has the records that the table has read.
     package var doubtedAt: Timestamp?
-
-    package init(
-        topic: TopicID, metadata: TableKey, positions: [PartitionIndex: TablePosition], rowCount: Int64,
-        byteCount: Int64, fileCount: Int, snapshotCount: Int, committedAt: Timestamp, skippedCount: Int64,
-        divergedCount: Int64, lostAt: Timestamp?, keysMovedAt: Timestamp?, doubtedAt: Timestamp? = nil
-    ) {
-        self.topic = topic
-        self.metadata = metadata
-        self.positions = positions
-        self.rowCount = rowCount
-        self.byteCount = byteCount
-        self.fileCount = fileCount
-        self.snapshotCount = snapshotCount
-        self.committedAt = committedAt
-        self.skippedCount = skippedCount
-        self.divergedCount = divergedCount
-        self.lostAt = lostAt
-        self.keysMovedAt = keysMovedAt
-        self.doubtedAt = doubtedAt
-    }
 }
 
 /// How far a table lags behind the partitions that one broker leads.

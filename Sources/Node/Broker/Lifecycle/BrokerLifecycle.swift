@@ -27,11 +27,6 @@ package struct BrokerLifecycle: Equatable, Sendable {
         /// How long a controlled shutdown waits for a controller. If there is none, for example because all nodes of
         /// the cluster are being stopped, leaders cannot be moved.
         package var controllerlessMax: Interval = .seconds(2)
-
-        package init(heartbeatInterval: Interval, leaveTimeout: Interval) {
-            self.heartbeatInterval = heartbeatInterval
-            self.leaveTimeout = leaveTimeout
-        }
     }
 
     package enum Phase: Equatable, Sendable {

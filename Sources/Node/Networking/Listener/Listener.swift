@@ -10,11 +10,6 @@ package struct ListenError: Error, Hashable, Sendable, CustomStringConvertible {
     package var address: String
     package var reason: String
 
-    package init(address: String, reason: String) {
-        self.address = address
-        self.reason = reason
-    }
-
     package var description: String { "cannot listen on \(self.address): \(self.reason)" }
 }
 

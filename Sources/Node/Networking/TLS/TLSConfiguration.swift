@@ -54,9 +54,5 @@ package struct TLSError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The failed operation, such as reading a file, and the message of OpenSSL or the system.
     package var reason: String
 
-    package init(reason: String) {
-        self.reason = reason
-    }
-
     package var description: String { self.reason }
 }

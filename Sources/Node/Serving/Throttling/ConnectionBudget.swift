@@ -23,8 +23,6 @@ package final class ConnectionBudget: ConnectionAdmission {
         /// The inter-broker listener, if clients use another one.
         package var protectedListener: String?
         package var rates = ConnectionRates.Limits()
-
-        package init() {}
     }
 
     private struct State {

@@ -9,11 +9,6 @@ package struct LinkAddress: Hashable, Sendable, CustomStringConvertible {
     /// The port of controllers, which some cuts spare.
     package static let controllerPort: UInt16 = 9094
 
-    package init(host: String, port: UInt16) {
-        self.host = host
-        self.port = port
-    }
-
     package var description: String { "\(self.host):\(self.port)" }
 
     /// A non-blocking socket; -errno if it cannot be created.

@@ -19,8 +19,6 @@ package struct LinkCondition: Equatable, Sendable {
     /// New connections are reset.
     package var isRefused = false
 
-    package init() {}
-
     package static let whole = LinkCondition()
 
     /// The condition for a connection to a listener with this port.

@@ -23,12 +23,6 @@ package final class LinkProxy: @unchecked Sendable {
         package var node: Int
         package var address: LinkAddress
         package var target: LinkAddress
-
-        package init(node: Int, address: LinkAddress, target: LinkAddress) {
-            self.node = node
-            self.address = address
-            self.target = target
-        }
     }
 
     /// Starts the proxy's thread.

@@ -7,14 +7,6 @@ package struct PauseRecord: Equatable, Sendable {
         package var from: Instant
         /// Nil if it lasted until the end.
         package var to: Instant?
-
-        package init(
-            partition: Int, from: Instant, to: Instant?
-        ) {
-            self.partition = partition
-            self.from = from
-            self.to = to
-        }
     }
 
     private var last: [Instant?]

@@ -4,12 +4,6 @@ package struct StateSpan<State: Equatable & Sendable>: Equatable, Sendable {
     package var from: Double
     package var to: Double
 
-    package init(state: State, from: Double, to: Double) {
-        self.state = state
-        self.from = from
-        self.to = to
-    }
-
     /// Joins consecutive samples with the same state. A state lasts until the next sample, the last one until `end`. If
     /// `state` returns nil, the state is unknown, and there is a gap.
     package static func joined(_ samples: [Sample], end: Double, _ state: (Sample) -> State?) -> [StateSpan<State>] {

@@ -3,11 +3,6 @@ package struct StepSeries: Equatable {
     package struct Step: Equatable, Sendable {
         package var at: Double
         package var value: Double
-
-        package init(at: Double, value: Double) {
-            self.at = at
-            self.value = value
-        }
     }
 
     package var steps: [Step]

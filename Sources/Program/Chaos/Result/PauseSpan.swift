@@ -8,12 +8,6 @@ package struct PauseSpan: Codable, Equatable, Sendable {
     package var from: Double
     package var to: Double
 
-    package init(partition: Int, from: Double, to: Double) {
-        self.partition = partition
-        self.from = from
-        self.to = to
-    }
-
     package var seconds: Double { self.to - self.from }
 }
 
@@ -24,11 +18,6 @@ package struct Recovery: Codable, Equatable, Sendable {
     /// The time from the fault until each partition acknowledged again, in the order of `RunResult.partitions`; 0
     /// without a pause, nil without a recovery.
     package var seconds: [Double?]
-
-    package init(fault: Int, seconds: [Double?]) {
-        self.fault = fault
-        self.seconds = seconds
-    }
 
     /// The time until all partitions were writable again; nil if one did not recover.
     package var longest: Double? {

@@ -16,57 +16,30 @@ package struct RunResult: Codable, Equatable, Sendable {
     /// The wall clock time of the workload's start, ISO 8601 in UTC.
     package var startedAt: String
     /// The time from the first record to the end of the final reading.
-    package var seconds: Double
+    package var seconds: Double = 0
     /// The duration of the workload without the final reading.
-    package var workloadSeconds: Double
+    package var workloadSeconds: Double = 0
     /// The reason why the scenario could not be run. The following fields are then meaningless.
     package var skipped: String?
-    package var nodes: [NodeOutline]
-    package var partitions: [PartitionOutline]
-    package var faults: [FaultSpan]
-    package var samples: [Sample]
+    package var nodes: [NodeOutline] = []
+    package var partitions: [PartitionOutline] = []
+    package var faults: [FaultSpan] = []
+    package var samples: [Sample] = []
     /// The periods longer than `PauseSpan.threshold` in which a partition acknowledged nothing.
-    package var pauses: [PauseSpan]
+    package var pauses: [PauseSpan] = []
     /// The recovery times of the partitions after each fault.
-    package var recoveries: [Recovery]
-    package var workload: WorkloadTotals
+    package var recoveries: [Recovery] = []
+    package var workload: WorkloadTotals = WorkloadTotals()
     /// The consumer group, if the workload has one.
     package var group: GroupTotals?
     /// The programs of `--client`; nil if there are none.
     package var clients: [ClientTotals]?
-    package var anomalies: [AnomalyTotal]
+    package var anomalies: [AnomalyTotal] = []
     /// True if not everything could be read at the end, so that it is unknown how many records were lost. Otherwise nil.
     package var isPartlyRead: Bool?
-    package var expectations: [ExpectationOutcome]
+    package var expectations: [ExpectationOutcome] = []
     /// Unplanned events, such as a node that exited or a request without a response.
-    package var notes: [Note]
-
-    package init(
-        scenario: String, summary: String, cluster: ClusterKind, program: String, startedAt: String,
-        seconds: Double = 0, workloadSeconds: Double = 0, skipped: String? = nil, nodes: [NodeOutline] = [],
-        partitions: [PartitionOutline] = [], faults: [FaultSpan] = [], samples: [Sample] = [],
-        pauses: [PauseSpan] = [], recoveries: [Recovery] = [], workload: WorkloadTotals = WorkloadTotals(),
-        anomalies: [AnomalyTotal] = [], expectations: [ExpectationOutcome] = [], notes: [Note] = []
-    ) {
-        self.scenario = scenario
-        self.summary = summary
-        self.cluster = cluster
-        self.program = program
-        self.startedAt = startedAt
-        self.seconds = seconds
-        self.workloadSeconds = workloadSeconds
-        self.skipped = skipped
-        self.nodes = nodes
-        self.partitions = partitions
-        self.faults = faults
-        self.samples = samples
-        self.pauses = pauses
-        self.recoveries = recoveries
-        self.workload = workload
-        self.anomalies = anomalies
-        self.expectations = expectations
-        self.notes = notes
-    }
+    package var notes: [Note] = []
 
     /// Whether all expectations were met.
     package var isGood: Bool { self.expectations.allSatisfy(\.holds) }
@@ -92,34 +65,18 @@ package struct NodeOutline: Codable, Equatable, Sendable {
     package var zone: String
     /// `broker`, `controller` or both.
     package var roles: [String]
-
-    package init(id: Int, zone: String, roles: [String]) {
-        self.id = id
-        self.zone = zone
-        self.roles = roles
-    }
 }
 
 /// A partition that the workload wrote to.
 package struct PartitionOutline: Codable, Hashable, Sendable {
     package var topic: String
     package var index: Int
-
-    package init(topic: String, index: Int) {
-        self.topic = topic
-        self.index = index
-    }
 }
 
 /// An event with its time.
 package struct Note: Codable, Equatable, Sendable {
     package var at: Double
     package var text: String
-
-    package init(at: Double, text: String) {
-        self.at = at
-        self.text = text
-    }
 }
 
 /// A fault with its start and end.
@@ -136,17 +93,6 @@ package struct FaultSpan: Codable, Equatable, Sendable {
     package var to: Double?
     /// When the stopped nodes were serving again: they listen and the cluster knows them. Nil for other faults.
     package var servedAgain: Double?
-
-    package init(
-        kind: String, target: String, nodes: [Int], from: Double, to: Double? = nil, servedAgain: Double? = nil
-    ) {
-        self.kind = kind
-        self.target = target
-        self.nodes = nodes
-        self.from = from
-        self.to = to
-        self.servedAgain = servedAgain
-    }
 }
 
 /// The totals of a consumer group.
@@ -169,29 +115,15 @@ package struct Sample: Codable, Equatable, Sendable {
     package var controller: Int?
     /// The leader of each partition in the order of `RunResult.partitions`; -1 for none. Empty if no node returned
     /// metadata.
-    package var leaders: [Int]
+    package var leaders: [Int] = []
     /// The number of in-sync replicas, in the same form.
-    package var inSync: [Int]
+    package var inSync: [Int] = []
     /// Nodes with a running process, excluding paused ones (SIGSTOP).
-    package var running: [Int]
+    package var running: [Int] = []
     /// Records acknowledged since the last sample.
-    package var acknowledged: Int
+    package var acknowledged: Int = 0
     /// The size of their values in bytes.
-    package var acknowledgedBytes: Int
+    package var acknowledgedBytes: Int = 0
     /// Records that consumers received since the last sample.
-    package var received: Int
-
-    package init(
-        at: Double, controller: Int? = nil, leaders: [Int] = [], inSync: [Int] = [], running: [Int] = [],
-        acknowledged: Int = 0, acknowledgedBytes: Int = 0, received: Int = 0
-    ) {
-        self.at = at
-        self.controller = controller
-        self.leaders = leaders
-        self.inSync = inSync
-        self.running = running
-        self.acknowledged = acknowledged
-        self.acknowledgedBytes = acknowledgedBytes
-        self.received = received
-    }
+    package var received: Int = 0
 }

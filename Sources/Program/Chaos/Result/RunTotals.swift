@@ -14,8 +14,6 @@ package struct WorkloadTotals: Codable, Equatable, Sendable {
     package var clientErrors = 0
     /// The time from the first record of a batch until its acknowledgement, in seconds.
     package var latency = Percentiles()
-
-    package init() {}
 }
 
 /// What a program of `--client` has printed.
@@ -57,13 +55,7 @@ package struct AnomalyTotal: Codable, Equatable, Sendable {
     package var name: String
     package var count: Int
     /// Descriptions of the first few anomalies.
-    package var examples: [String]
-
-    package init(name: String, count: Int, examples: [String] = []) {
-        self.name = name
-        self.count = count
-        self.examples = examples
-    }
+    package var examples: [String] = []
 }
 
 /// An expectation of the scenario and its result.

@@ -65,12 +65,4 @@ package struct Expectation: Equatable, Sendable {
     package var bound: Bound
     /// The expectation as written in the file.
     package var text: String
-
-    package init(
-        figure: Figure, bound: Bound, text: String
-    ) {
-        self.figure = figure
-        self.bound = bound
-        self.text = text
-    }
 }

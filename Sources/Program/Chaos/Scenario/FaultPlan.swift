@@ -87,14 +87,7 @@ package struct FaultPlan: Equatable, Sendable {
         /// Whether the targets cannot reach each other either.
         package var isolatesEach: Bool
         /// Whether the connections to the listeners of controllers are cut too.
-        package var cutsControllers: Bool
-
-        package init(direction: Direction, cutsClients: Bool, isolatesEach: Bool, cutsControllers: Bool = true) {
-            self.direction = direction
-            self.cutsClients = cutsClients
-            self.isolatesEach = isolatesEach
-            self.cutsControllers = cutsControllers
-        }
+        package var cutsControllers: Bool = true
     }
 
     package var kind: Kind
@@ -108,16 +101,4 @@ package struct FaultPlan: Equatable, Sendable {
     package var every: Interval
     /// The line number in the file.
     package var line: Int
-
-    package init(
-        kind: Kind, target: NodeSelector, at: Interval, length: Interval?, count: Int, every: Interval, line: Int
-    ) {
-        self.kind = kind
-        self.target = target
-        self.at = at
-        self.length = length
-        self.count = count
-        self.every = every
-        self.line = line
-    }
 }

@@ -28,21 +28,10 @@ package enum NodeSelector: Equatable, Sendable {
         package var controller: Int?
         package var groupCoordinator: Int?
         /// The leader of each partition of the workload, -1 for none.
-        package var leaders: [PartitionOutline: Int]
-        package var replicas: [PartitionOutline: [Int]]
+        package var leaders: [PartitionOutline: Int] = [:]
+        package var replicas: [PartitionOutline: [Int]] = [:]
         /// The number of previous repetitions of the fault.
-        package var turn: Int
-
-        package init(
-            nodes: [ClusterPlan.Node], controller: Int? = nil, leaders: [PartitionOutline: Int] = [:],
-            replicas: [PartitionOutline: [Int]] = [:], turn: Int = 0
-        ) {
-            self.nodes = nodes
-            self.controller = controller
-            self.leaders = leaders
-            self.replicas = replicas
-            self.turn = turn
-        }
+        package var turn: Int = 0
 
         var busiest: Int? {
             var counts: [Int: Int] = [:]

@@ -110,17 +110,6 @@ package struct TopicPlan: Equatable, Sendable {
     /// Whether brokers validate its keys, which name the newest of ever new schemas.
     package var hasSchema = false
 
-    package init(
-        name: String, partitionCount: Int, replicationFactor: Int, settings: [ClusterPlan.Setting],
-        source: String? = nil
-    ) {
-        self.source = source
-        self.name = name
-        self.partitionCount = partitionCount
-        self.replicationFactor = replicationFactor
-        self.settings = settings
-    }
-
     /// Its own settings, and those of `defaults` that it does not name.
     func settings(over defaults: [ClusterPlan.Setting]) -> [ClusterPlan.Setting] {
         defaults.filter { setting in !self.settings.contains { $0.name == setting.name } } + self.settings
@@ -167,16 +156,4 @@ package struct ProducerPlan: Equatable, Sendable {
     var recordCountMax = Int.max
     /// How often a producer appends the records that are due.
     var pace = Interval.milliseconds(2)
-
-    package init(
-        count: Int, rate: Int, recordSize: Int, acknowledgement: Acknowledgement, isIdempotent: Bool,
-        deliveryTimeout: Interval
-    ) {
-        self.count = count
-        self.rate = rate
-        self.recordSize = recordSize
-        self.acknowledgement = acknowledgement
-        self.isIdempotent = isIdempotent
-        self.deliveryTimeout = deliveryTimeout
-    }
 }

@@ -25,11 +25,6 @@ package struct ZonePicture: Equatable, Sendable {
     package var zones: [Zone]
     package var partitionCount: Int
 
-    package init(zones: [Zone], partitionCount: Int) {
-        self.zones = zones
-        self.partitionCount = partitionCount
-    }
-
     /// The zone that leads the most partitions, or the first of them.
     package var busiest: Zone? { self.zones.max { ($0.leaderCount, $1.name) < ($1.leaderCount, $0.name) } }
 

@@ -12,12 +12,6 @@ package struct OffsetFile: Hashable, Sendable {
         package var partition: TopicPartition
         package var offset: Offset
 
-        package init(group: String?, partition: TopicPartition, offset: Offset) {
-            self.group = group
-            self.partition = partition
-            self.offset = offset
-        }
-
         /// The line, without its end.
         package var line: String {
             let group = self.group.map { name in

@@ -10,23 +10,12 @@ package struct DescribedFeatures: Hashable, Sendable {
         package var supported: ClosedRange<Int16>
         /// The finalized level; 0 if the feature is disabled.
         package var level: Int16
-
-        package init(name: String, supported: ClosedRange<Int16>, level: Int16) {
-            self.name = name
-            self.supported = supported
-            self.level = level
-        }
     }
 
     /// Sorted by name.
     package var features: [Feature]
     /// Grows with the metadata log; negative if it is unknown.
     package var epoch: Int64
-
-    package init(features: [Feature], epoch: Int64) {
-        self.features = features
-        self.epoch = epoch
-    }
 
     /// The updates that bring the features to `levels`, sorted by name.
     ///
@@ -72,12 +61,6 @@ package struct FeatureUpdate: Hashable, Sendable {
     package var name: String
     package var from: Int16
     package var to: Int16
-
-    package init(name: String, from: Int16, to: Int16) {
-        self.name = name
-        self.from = from
-        self.to = to
-    }
 }
 
 extension Admin {

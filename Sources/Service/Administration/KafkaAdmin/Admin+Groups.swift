@@ -44,7 +44,7 @@ package struct DescribedGroup: Hashable, Sendable {
     }
 
     package var id: String
-    package var kind: Kind
+    package var kind: Kind = .classic
     package var state: String
     package var protocolType: String
     /// The assignor, such as range.
@@ -60,19 +60,6 @@ package struct DescribedGroup: Hashable, Sendable {
 
     /// Whether it is a streams group whose topics are missing or do not fit.
     package var isNotReady: Bool { self.state == "NotReady" }
-
-    package init(
-        id: String, kind: Kind = .classic, state: String, protocolType: String, protocolName: String,
-        coordinator: NodeID, members: [Member]
-    ) {
-        self.id = id
-        self.kind = kind
-        self.state = state
-        self.protocolType = protocolType
-        self.protocolName = protocolName
-        self.coordinator = coordinator
-        self.members = members
-    }
 }
 
 // Groups. Each function sends its request to the coordinator, and retries while the coordinator moves.

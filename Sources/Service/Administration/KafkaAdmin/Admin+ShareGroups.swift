@@ -10,11 +10,6 @@ package struct ShareOffset: Hashable, Sendable {
     package var lag: Int64?
     /// Why the broker cannot tell the offset.
     package var problem: String?
-
-    package init(start: Offset, lag: Int64?) {
-        self.start = start
-        self.lag = lag
-    }
 }
 
 // Share groups (KIP-932). Their start offsets take the place of committed offsets.

@@ -38,12 +38,6 @@ extension DescribedGroup {
         package var active: [StreamsTask]
         /// Includes the tasks that are warming up.
         package var standby: [StreamsTask]
-
-        package init(processID: String, active: [StreamsTask], standby: [StreamsTask]) {
-            self.processID = processID
-            self.active = active
-            self.standby = standby
-        }
     }
 }
 

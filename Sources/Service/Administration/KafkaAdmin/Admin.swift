@@ -228,14 +228,7 @@ package struct DescribedCluster: Hashable, Sendable {
     /// Sorted by id. Includes fenced brokers if they were requested.
     package var brokers: [BrokerEndpoint]
     /// The fenced brokers.
-    package var fenced: Set<NodeID>
-
-    package init(clusterID: String, controllerID: NodeID, brokers: [BrokerEndpoint], fenced: Set<NodeID> = []) {
-        self.clusterID = clusterID
-        self.controllerID = controllerID
-        self.brokers = brokers
-        self.fenced = fenced
-    }
+    package var fenced: Set<NodeID> = []
 }
 
 /// The result of ListOffsets for a partition.

@@ -21,19 +21,9 @@ package struct DescribedPartition: Hashable, Sendable {
     /// `none` without a leader.
     package var leader: NodeID
     package var leaderEpoch: LeaderEpoch
-    package var replicas: [NodeID]
-    package var isr: [NodeID]
-    package var offline: [NodeID]
-
-    package init(
-        leader: NodeID, leaderEpoch: LeaderEpoch, replicas: [NodeID] = [], isr: [NodeID] = [], offline: [NodeID] = []
-    ) {
-        self.leader = leader
-        self.leaderEpoch = leaderEpoch
-        self.replicas = replicas
-        self.isr = isr
-        self.offline = offline
-    }
+    package var replicas: [NodeID] = []
+    package var isr: [NodeID] = []
+    package var offline: [NodeID] = []
 }
 
 /// The metadata of a topic.
@@ -41,16 +31,9 @@ package struct TopicMetadata: Hashable, Sendable {
     package var name: String
     /// Zero if the broker does not support topic ids.
     package var id: TopicID
-    package var isInternal: Bool
+    package var isInternal: Bool = false
     /// Ordered by index, from 0.
     package var partitions: [DescribedPartition]
-
-    package init(name: String, id: TopicID, isInternal: Bool = false, partitions: [DescribedPartition]) {
-        self.name = name
-        self.id = id
-        self.isInternal = isInternal
-        self.partitions = partitions
-    }
 }
 
 /// The metadata of a cluster, collected from responses of different age. For each partition, the leader with the

@@ -5,23 +5,12 @@ package struct GroupSubscriber: Hashable, Sendable {
     package var memberID: String
     package var instanceID: String?
     package var topics: [String]
-
-    package init(memberID: String, instanceID: String? = nil, topics: [String]) {
-        self.memberID = memberID
-        self.instanceID = instanceID
-        self.topics = topics
-    }
 }
 
 /// The partitions of one member, in ascending order.
 package struct GroupAssignment: Hashable, Sendable {
     package var memberID: String
     package var partitions: [TopicPartition]
-
-    package init(memberID: String, partitions: [TopicPartition]) {
-        self.memberID = memberID
-        self.partitions = partitions
-    }
 
     /// Assigns partitions like Kafka's `RangeAssignor`: for each topic, every subscriber gets a contiguous range.
     ///

@@ -54,11 +54,6 @@ package struct ProducerIdentity: Hashable, Sendable {
     package private(set) var epoch: ProducerEpoch = 0
     package private(set) var nextSequence: SequenceNumber = 0
 
-    package init(id: ProducerID, epoch: ProducerEpoch) {
-        self.id = id
-        self.epoch = epoch
-    }
-
     /// Advances the sequence number after `count` records were stored.
     package mutating func advance(by count: Int32) {
         self.nextSequence = self.nextSequence.advanced(by: count)

@@ -19,12 +19,6 @@ package struct TurnRequest: Equatable, Sendable {
     package enum Kind: Equatable, Sendable {
         case failback, reverse, undo
     }
-
-    package init(kind: Kind, name: String, file: String? = nil) {
-        self.kind = kind
-        self.name = name
-        self.file = file
-    }
 }
 
 /// The failbacks and reversals that this broker is asked for. Thread-safe.

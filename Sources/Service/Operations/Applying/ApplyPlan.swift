@@ -45,8 +45,6 @@ package struct ObservedCluster: Sendable {
     /// The mirror of each read-only topic; empty if the user may not know it.
     var copies: [ResourceKey: String] = [:]
     var unknownRecords: [UnknownRecord] = []
-
-    package init() {}
 }
 
 /// A change of one resource.

@@ -1,6 +1,8 @@
 import Configuration
 import Testing
 
+@testable import ConfigValues
+
 @Suite("Principal mapping rules")
 struct PrincipalMappingTests {
     @Test(

@@ -1,11 +1,12 @@
 import Configuration
 import Core
-import Log
 import Messages
 import SimulatedStorage
 import System
 import Testing
 import Wire
+
+@testable import Log
 
 @Suite("Formatting log directories")
 struct StorageFormatterTests {

@@ -1,7 +1,8 @@
 import Core
 import Foundation
-import System
 import Testing
+
+@testable import System
 
 @Suite("Log lines")
 struct LogLineTests {

@@ -1,9 +1,10 @@
-import Controller
 import Core
 import Messages
 import Metadata
 import TestSupport
 import Testing
+
+@testable import Controller
 
 struct BalancePlanTests {
     @Test(

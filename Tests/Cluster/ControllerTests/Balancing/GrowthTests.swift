@@ -1,7 +1,8 @@
-import Controller
 import Core
 import Metadata
 import Testing
+
+@testable import Controller
 
 /// Topics that take the default replication factor gain replicas.
 struct GrowthTests {

@@ -1,7 +1,8 @@
-import Controller
 import Core
 import TestSupport
 import Testing
+
+@testable import Controller
 
 /// Properties of placements in random topologies.
 struct PlacementPropertyTests {

@@ -1,6 +1,7 @@
-import Controller
 import Core
 import Testing
+
+@testable import Controller
 
 struct ReplicaPlacerTests {
     private func candidates(_ racks: [String?], fenced: Set<Int> = []) -> [ReplicaPlacer.Candidate] {

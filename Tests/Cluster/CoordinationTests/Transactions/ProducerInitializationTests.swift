@@ -1,7 +1,8 @@
-import Coordination
 import Core
 import Metadata
 import Testing
+
+@testable import Coordination
 
 struct ProducerInitializationTests {
     @Test("A transactional id starts with epoch 0 and gets a new epoch each time")

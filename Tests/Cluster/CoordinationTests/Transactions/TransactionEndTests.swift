@@ -1,7 +1,8 @@
-import Coordination
 import Core
 import Metadata
 import Testing
+
+@testable import Coordination
 
 struct TransactionEndTests {
     private func coordinator(version: Int16 = 2) -> Coordinator {

@@ -1,6 +1,7 @@
 import Core
-import Inspection
 import Testing
+
+@testable import Inspection
 
 @Suite("The progress of the reports")
 struct InspectionProgressTests {

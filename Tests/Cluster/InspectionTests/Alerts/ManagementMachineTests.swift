@@ -1,9 +1,10 @@
 import Core
-import Inspection
 import Metadata
 import TestSupport
 import Testing
 import Wire
+
+@testable import Inspection
 
 /// A machine with its log, which inspects once a minute.
 private struct Harness {

@@ -1,6 +1,7 @@
 import Core
-import Inspection
 import Testing
+
+@testable import Inspection
 
 extension Release {
     /// Three controllers and three brokers, all ready, whose pods have the revision "1".

@@ -1,7 +1,8 @@
 import Core
-import Inspection
 import TestSupport
 import Testing
+
+@testable import Inspection
 
 struct RolloutSimulationTests {
     @Test("random upgrades, crashes and drains keep the invariants, and every roll ends") func random() {

@@ -1,8 +1,9 @@
 import Core
 import Messages
-import Metadata
 import Testing
 import Wire
+
+@testable import Metadata
 
 /// Broker 1 leads the topics `a` and `B` and coordinates `g`; broker 2 leads `c`.
 struct ClusterReportTests {

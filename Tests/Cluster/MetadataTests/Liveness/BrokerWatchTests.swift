@@ -1,7 +1,8 @@
 import Core
-import Metadata
 import Testing
 import Wire
+
+@testable import Metadata
 
 struct BrokerWatchTests {
     private var watch = BrokerWatch(threshold: second, directoryCount: 1, loopCount: 1, now: Instant(nanoseconds: 0))

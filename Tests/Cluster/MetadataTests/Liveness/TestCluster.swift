@@ -1,6 +1,7 @@
 import Core
 import Messages
-import Metadata
+
+@testable import Metadata
 
 let second = Threshold(.seconds(1))
 

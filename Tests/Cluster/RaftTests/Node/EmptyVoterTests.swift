@@ -1,6 +1,7 @@
 import Core
-import Raft
 import Testing
+
+@testable import Raft
 
 @Suite("A static voter that began with an empty disk")
 struct EmptyVoterTests {

@@ -1,6 +1,7 @@
 import Core
-import Raft
 import Testing
+
+@testable import Raft
 
 /// The transitions listed in `RaftRole`.
 @Suite("Role transitions")

@@ -1,6 +1,7 @@
 import Core
-import Raft
 import Testing
+
+@testable import Raft
 
 @Suite("Changes of the voters")
 struct VoterChangeTests {

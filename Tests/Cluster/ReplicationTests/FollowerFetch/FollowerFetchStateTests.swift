@@ -1,6 +1,7 @@
 import Core
-import Replication
 import Testing
+
+@testable import Replication
 
 /// A fetcher for leader 9, and the state transitions of its partitions.
 @Suite struct FollowerFetchStateTests {

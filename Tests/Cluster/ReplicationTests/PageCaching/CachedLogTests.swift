@@ -1,6 +1,7 @@
 import Core
-import Replication
 import Testing
+
+@testable import Replication
 
 extension CachedLog.OnRead {
     fileprivate static let hit = Self(isHit: true, isTrimDue: false)

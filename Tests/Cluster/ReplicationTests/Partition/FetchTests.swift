@@ -1,6 +1,7 @@
 import Core
-import Replication
 import Testing
+
+@testable import Replication
 
 /// Which records a fetch can read, and its effect on the state of the leader.
 @Suite struct FetchTests {

@@ -1,6 +1,7 @@
 import Core
-import Replication
 import Testing
+
+@testable import Replication
 
 /// A required flush delays acknowledgements but nothing else.
 @Suite struct FlushTests {

@@ -1,6 +1,7 @@
 import Core
-import Replication
 import Testing
+
+@testable import Replication
 
 /// ISR shrinking and expansion.
 @Suite struct InSyncReplicasTests {

@@ -1,6 +1,7 @@
 import Core
-import Replication
 import Testing
+
+@testable import Replication
 
 /// The transitions listed in `PartitionReplica`, and the high watermark with a constant ISR.
 @Suite struct PartitionReplicaTests {

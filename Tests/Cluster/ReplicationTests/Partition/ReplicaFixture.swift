@@ -1,5 +1,6 @@
 import Core
-import Replication
+
+@testable import Replication
 
 /// A replica on broker 1 with followers 2 and 3, and short functions for its events.
 struct ReplicaFixture {

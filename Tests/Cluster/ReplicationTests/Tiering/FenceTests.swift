@@ -1,7 +1,8 @@
 import Core
-import Replication
 import Testing
 import Wire
+
+@testable import Replication
 
 struct FenceTests {
     private func fence(at offset: Offset) -> Fence {

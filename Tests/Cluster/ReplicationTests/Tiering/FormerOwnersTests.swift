@@ -1,7 +1,8 @@
 import Core
-import Replication
 import Testing
 import Wire
+
+@testable import Replication
 
 struct FormerOwnersTests {
     private let id = TopicIDPartition(topicID: .zero, partition: 3)

@@ -1,7 +1,8 @@
 import Core
-import Replication
 import Testing
 import Wire
+
+@testable import Replication
 
 /// A writer whose requests succeed at once. Every record has 100 bytes, and its offset as its timestamp.
 private struct Leader {

@@ -1,8 +1,9 @@
 import Configuration
 import Core
-import Replication
 import Testing
 import Wire
+
+@testable import Replication
 
 private func epochs(_ starts: [Int32: Int64]) -> [Manifest.EpochStart] {
     starts.sorted { $0.key < $1.key }.map { .init(epoch: LeaderEpoch($0.key), startOffset: Offset($0.value)) }

@@ -1,7 +1,8 @@
 import Core
-import Replication
 import Testing
 import Wire
+
+@testable import Replication
 
 struct StoreContractTests {
     private let brokers: [NodeID: BrokerEpoch] = [1: 10, 2: 20, 3: 30]

@@ -1,6 +1,7 @@
 import Core
-import Schemas
 import Wire
+
+@testable import Schemas
 
 // The tests write JSON with single quotes.
 

@@ -1,6 +1,7 @@
 import Core
-import Schemas
 import Wire
+
+@testable import Schemas
 
 // The tables write JSON with single quotes. `V4`, `V2019` and `V2020` stand for a `$schema` member.
 

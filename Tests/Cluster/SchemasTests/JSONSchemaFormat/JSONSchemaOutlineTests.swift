@@ -1,5 +1,6 @@
-import Schemas
 import Testing
+
+@testable import Schemas
 
 struct JSONSchemaOutlineTests {
     private static let order = """

@@ -1,5 +1,6 @@
-import Schemas
 import Testing
+
+@testable import Schemas
 
 @Suite struct ProtobufOutlineTests {
     private static let order = """

@@ -1,6 +1,7 @@
 import Core
-import Schemas
 import Wire
+
+@testable import Schemas
 
 enum Samples {
     static let proto3 = #"""

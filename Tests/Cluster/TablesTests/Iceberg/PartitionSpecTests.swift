@@ -1,5 +1,6 @@
-import Tables
 import Testing
+
+@testable import Tables
 
 struct PartitionSpecTests {
     private let money = ColumnType.decimal(precision: 4, scale: 2)

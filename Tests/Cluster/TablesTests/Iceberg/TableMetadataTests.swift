@@ -1,7 +1,8 @@
 import Core
-import Tables
 import Testing
 import Wire
+
+@testable import Tables
 
 struct TableMetadataTests {
     private let id = KafkaUUID(high: 1, low: 2)

@@ -1,7 +1,8 @@
 import Core
-import Tables
 import Testing
 import Wire
+
+@testable import Tables
 
 struct ParquetFileTests {
     private static let primitives: [ColumnType] = [

@@ -1,6 +1,7 @@
 import Core
-import Tables
 import Testing
+
+@testable import Tables
 
 @Suite struct PartitionCursorTests {
     private func at(_ offset: Offset, _ epoch: LeaderEpoch, _ earlier: TablePosition...) -> TablePosition {

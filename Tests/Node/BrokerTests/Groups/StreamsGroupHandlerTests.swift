@@ -1,11 +1,11 @@
 import Assembly
 import Client
-import Coordination
 import Core
 import Messages
 import Metadata
 import Testing
 
+@testable import Coordination
 @testable import Serving
 
 @Suite struct StreamsGroupHandlerTests {

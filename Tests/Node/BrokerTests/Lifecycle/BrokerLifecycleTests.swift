@@ -1,6 +1,7 @@
-import Broker
 import Core
 import Testing
+
+@testable import Broker
 
 @Suite("Lifecycle of a broker")
 struct BrokerLifecycleTests {

@@ -1,10 +1,11 @@
 import Core
 import Messages
-import Metadata
 import Networking
-import Serving
 import Testing
 import Wire
+
+@testable import Metadata
+@testable import Serving
 
 @Suite("SASL authentication of a client")
 struct ServerLoginTests {

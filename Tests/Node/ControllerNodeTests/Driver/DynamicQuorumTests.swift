@@ -1,4 +1,3 @@
-import ControllerNode
 import Core
 import Log
 import Messages
@@ -6,6 +5,8 @@ import Raft
 import SimulatedStorage
 import System
 import Testing
+
+@testable import ControllerNode
 
 @Suite("A quorum whose voters change, with real logs")
 struct DynamicQuorumTests {

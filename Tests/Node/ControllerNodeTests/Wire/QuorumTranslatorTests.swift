@@ -1,9 +1,10 @@
-import ControllerNode
 import Core
 import Messages
 import Raft
 import Testing
 import Wire
+
+@testable import ControllerNode
 
 @Suite("Conversion of quorum messages")
 struct QuorumTranslatorTests {

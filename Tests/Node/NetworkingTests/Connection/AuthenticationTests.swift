@@ -1,7 +1,8 @@
 import Core
-import Networking
 import Testing
 import Wire
+
+@testable import Networking
 
 @Suite("Authentication before requests")
 struct AuthenticationTests {

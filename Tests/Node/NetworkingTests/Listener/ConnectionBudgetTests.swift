@@ -1,8 +1,9 @@
 import Core
 import Metadata
 import Networking
-import Serving
 import Testing
+
+@testable import Serving
 
 @Suite("Connection limits")
 struct ConnectionBudgetTests {

@@ -1,10 +1,11 @@
 import Core
 import Metadata
-import Networking
-import Serving
 import Synchronization
 import System
 import Testing
+
+@testable import Networking
+@testable import Serving
 
 @Suite("Listener")
 struct ListenerTests {

@@ -1,9 +1,10 @@
 import Core
-import Networking
 import Synchronization
 import TestSupport
 import Testing
 import Wire
+
+@testable import Networking
 
 @Suite("TLS")
 struct TLSTests {

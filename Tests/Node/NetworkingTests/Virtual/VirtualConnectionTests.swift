@@ -2,11 +2,12 @@ import Core
 import Glibc
 import Metadata
 import Networking
-import Serving
 import Synchronization
 import System
 import Testing
 import Wire
+
+@testable import Serving
 
 @Suite struct VirtualConnectionTests {
     private let machine = VirtualMachine()

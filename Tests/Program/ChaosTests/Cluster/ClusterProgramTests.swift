@@ -1,6 +1,7 @@
-import Chaos
 import Core
 import Testing
+
+@testable import Chaos
 
 @Suite("The program in a scenario")
 struct ClusterProgramTests {

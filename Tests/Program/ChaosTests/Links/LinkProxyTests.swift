@@ -1,9 +1,10 @@
-import Chaos
 import Core
 import Foundation
 import Glibc
 import TestSupport
 import Testing
+
+@testable import Chaos
 
 /// A blocking TCP socket for tests.
 private final class Plug {

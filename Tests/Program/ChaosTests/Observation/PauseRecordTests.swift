@@ -1,6 +1,7 @@
-import Chaos
 import Core
 import Testing
+
+@testable import Chaos
 
 @Suite("Pauses of partitions")
 struct PauseRecordTests {

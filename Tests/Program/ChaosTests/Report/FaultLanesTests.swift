@@ -1,5 +1,6 @@
-import Chaos
 import Testing
+
+@testable import Chaos
 
 @Suite("Rows of faults")
 struct FaultLanesTests {

@@ -1,6 +1,7 @@
-import Chaos
 import Foundation
 import Testing
+
+@testable import Chaos
 
 @Suite("Report of a chaos run")
 struct ReportPageTests {

@@ -1,5 +1,6 @@
-import Commands
 import Testing
+
+@testable import Commands
 
 @Suite("Zone diagram")
 struct ZonePictureTests {

@@ -1,8 +1,9 @@
-import Administration
-import Client
 import Commands
 import Core
 import Testing
+
+@testable import Administration
+@testable import Client
 
 @Suite("Zone overview")
 struct ZoneSurveyTests {

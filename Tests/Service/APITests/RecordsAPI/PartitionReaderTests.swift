@@ -1,8 +1,9 @@
-import API
 import Core
 import Messages
 import Testing
 import Wire
+
+@testable import API
 
 /// A log with gaps, markers and records of very different sizes, and a leader that answers fetches from it.
 private struct RandomLog {

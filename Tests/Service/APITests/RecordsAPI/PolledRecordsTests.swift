@@ -1,6 +1,7 @@
-import API
 import Core
 import Testing
+
+@testable import API
 
 struct PolledRecordsTests {
     private enum Outcome { case waits, responds, refuses }

@@ -1,7 +1,8 @@
-import API
 import Core
 import Networking
 import Testing
+
+@testable import API
 
 struct ReadCursorTests {
     private static let cursor = ReadCursor(

@@ -1,7 +1,8 @@
-import Client
 import Core
 import Messages
 import Testing
+
+@testable import Client
 
 @Suite struct ClientMetadataTests {
     private static let id = TopicID(KafkaUUID(high: 1, low: 2))

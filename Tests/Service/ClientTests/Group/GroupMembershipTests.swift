@@ -1,6 +1,7 @@
-import Client
 import Core
 import Testing
+
+@testable import Client
 
 @Suite("A member of a group")
 struct GroupMembershipTests {

@@ -1,6 +1,7 @@
-import Client
 import Core
 import Testing
+
+@testable import Client
 
 @Suite("The range assignor of a group leader")
 struct RangeAssignmentTests {

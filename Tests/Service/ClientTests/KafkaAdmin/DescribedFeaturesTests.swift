@@ -1,6 +1,7 @@
-import Administration
 import Client
 import Testing
+
+@testable import Administration
 
 @Suite("The features of a cluster")
 struct DescribedFeaturesTests {

@@ -1,7 +1,8 @@
-import Administration
 import Client
 import Core
 import Testing
+
+@testable import Administration
 
 @Suite("Plans to move replicas between log directories")
 struct DirectoryMovePlanTests {

@@ -1,7 +1,8 @@
-import Administration
-import Client
 import Core
 import Testing
+
+@testable import Administration
+@testable import Client
 
 @Suite("A reassignment")
 struct ReassignmentTests {

@@ -1,6 +1,7 @@
-import Client
 import Core
 import Testing
+
+@testable import Client
 
 @Suite struct ProducerIdentityTests {
     @Test("Sequences go on and begin anew in the next epoch")

@@ -1,7 +1,8 @@
-import Client
 import Core
 import Testing
 import Wire
+
+@testable import Client
 
 @Suite struct ProducerPartitionTests {
     private static let start = Instant(nanoseconds: 1_000_000)

@@ -1,10 +1,11 @@
-import Administration
-import Client
 import Configuration
 import Controller
 import Core
 import Metadata
 import Testing
+
+@testable import Administration
+@testable import Client
 
 struct ScalingTests {
     /// Brokers from 0 with one letter for each zone, and one partition of 100 MB on the first three. They copy 1 MB/s.

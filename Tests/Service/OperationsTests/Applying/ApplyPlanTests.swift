@@ -1,6 +1,7 @@
 import Core
-import Operations
 import Testing
+
+@testable import Operations
 
 @Suite("Plans of apus apply")
 struct ApplyPlanTests {

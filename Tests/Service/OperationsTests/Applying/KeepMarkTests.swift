@@ -1,5 +1,6 @@
-import Operations
 import Testing
+
+@testable import Operations
 
 struct KeepMarkTests {
     private static let topic = Resource(.topic, "app")

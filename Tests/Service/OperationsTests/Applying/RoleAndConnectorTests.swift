@@ -1,6 +1,7 @@
 import Core
-import Operations
 import Testing
+
+@testable import Operations
 
 @Suite("Roles and connectors in files")
 struct RoleAndConnectorTests {

@@ -1,5 +1,6 @@
-import Operations
 import Testing
+
+@testable import Operations
 
 struct StrimziTests {
     private static func read(_ text: String) -> ResourceFiles {

@@ -1,5 +1,6 @@
-import Operations
 import Testing
+
+@testable import Operations
 
 @Suite("Rights beyond the files")
 struct SurplusRightsTests {

@@ -1,11 +1,12 @@
 import Coordination
 import Core
-import Metadata
 import Mirroring
 import Replication
 import Schemas
 import Testing
 import Wire
+
+@testable import Metadata
 
 /// The bytes follow the encoders of 0.2.0 and 0.3.0. Never change them.
 struct ReleasedPayloadTests {

@@ -1,11 +1,11 @@
 import Assembly
 import Core
-import Log
 import Messages
 import Metadata
 import Replicas
 import Testing
 
+@testable import Log
 @testable import Simulation
 
 /// What counts as committed by the word of a leader.

@@ -19,11 +19,6 @@ package struct LeaderEpochCache: Hashable, Sendable {
         package var epoch: LeaderEpoch
         package var endOffset: Offset
 
-        package init(epoch: LeaderEpoch, endOffset: Offset) {
-            self.epoch = epoch
-            self.endOffset = endOffset
-        }
-
         /// The requested epoch is newer than all known ones.
         package static let unknown = EpochEnd(epoch: .unknown, endOffset: .unknown)
     }

@@ -26,13 +26,6 @@ package struct AppendResult: Hashable, Sendable {
     package var logEndOffset: Offset
     /// Whether a segment was rolled. Call `prepareFlush` soon, so that it is flushed to disk.
     package var rolled: Bool
-
-    package init(outcomes: [AppendOutcome], previousEndOffset: Offset, logEndOffset: Offset, rolled: Bool) {
-        self.outcomes = outcomes
-        self.previousEndOffset = previousEndOffset
-        self.logEndOffset = logEndOffset
-        self.rolled = rolled
-    }
 }
 
 extension PartitionLog {

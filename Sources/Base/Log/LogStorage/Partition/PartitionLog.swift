@@ -190,10 +190,4 @@ package struct LogPosition: Hashable, Sendable {
     package var segmentBaseOffset: Offset
     /// Position in the segment's file, in bytes.
     package var positionInSegment: Int
-
-    package init(offset: Offset, segmentBaseOffset: Offset, positionInSegment: Int) {
-        self.offset = offset
-        self.segmentBaseOffset = segmentBaseOffset
-        self.positionInSegment = positionInSegment
-    }
 }

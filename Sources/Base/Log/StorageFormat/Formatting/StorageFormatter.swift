@@ -54,11 +54,6 @@ package struct StorageFormatter {
 
         package var kind: Kind
         package var path: String
-
-        package init(kind: Kind, path: String) {
-            self.kind = kind
-            self.path = path
-        }
     }
 
     /// Formats all unformatted directories and returns them. They are durable when this returns.

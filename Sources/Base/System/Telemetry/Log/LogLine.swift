@@ -13,14 +13,6 @@ package struct LogLine: Hashable, Sendable {
     package var event: String
     package var fields: LogFields
 
-    package init(time: Timestamp, level: LogLevel, subsystem: String, event: String, fields: LogFields) {
-        self.time = time
-        self.level = level
-        self.subsystem = subsystem
-        self.event = event
-        self.fields = fields
-    }
-
     /// The line in `format`, with its newline.
     package func bytes(_ format: LogFormat) -> [UInt8] {
         var text = LogText()

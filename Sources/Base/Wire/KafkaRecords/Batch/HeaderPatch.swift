@@ -17,13 +17,7 @@ package struct HeaderPatch: Hashable, Sendable {
 
     package var baseOffset: Offset
     package var leaderEpoch: LeaderEpoch
-    package var time: Time
-
-    package init(baseOffset: Offset, leaderEpoch: LeaderEpoch, time: Time = .unchanged) {
-        self.baseOffset = baseOffset
-        self.leaderEpoch = leaderEpoch
-        self.time = time
-    }
+    package var time: Time = .unchanged
 
     /// The changed header of `batch`.
     package func header(for batch: RecordBatchView) -> RecordBatchHeader {

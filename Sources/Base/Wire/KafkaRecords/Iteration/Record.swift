@@ -36,11 +36,6 @@ package struct RecordHeaders: Sequence, Sendable {
 
     package static var empty: RecordHeaders { RecordHeaders(count: 0, bytes: .empty) }
 
-    init(count: Int, bytes: ByteSlice) {
-        self.count = count
-        self.bytes = bytes
-    }
-
     package func makeIterator() -> Iterator { Iterator(left: self.count, rest: self.bytes) }
 
     package struct Iterator: IteratorProtocol {

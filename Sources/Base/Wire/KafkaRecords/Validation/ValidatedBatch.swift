@@ -6,11 +6,6 @@ package struct ValidatedBatch: Sendable {
     /// The change of the timestamp.
     package let time: HeaderPatch.Time
 
-    package init(batch: RecordBatchView, time: HeaderPatch.Time) {
-        self.batch = batch
-        self.time = time
-    }
-
     /// The largest timestamp of the stored batch, for the time index.
     package var maxTimestamp: Timestamp {
         switch self.time {

@@ -6,11 +6,6 @@ package struct DiskSpace: Hashable, Sendable {
     package var totalBytes: Int64
     package var usedBytes: Int64
 
-    package init(totalBytes: Int64, usedBytes: Int64) {
-        self.totalBytes = totalBytes
-        self.usedBytes = usedBytes
-    }
-
     /// The used share in percent.
     package var percent: Double { Double(self.usedBytes) * 100 / Double(max(1, self.totalBytes)) }
 }

@@ -69,13 +69,6 @@ package struct StreamsInternalTopic: Equatable, Sendable {
     /// 0 for the default of the cluster.
     package var replicationFactor: Int16
     package var configs: [String: String]
-
-    package init(name: String, partitionCount: Int32, replicationFactor: Int16, configs: [String: String]) {
-        self.name = name
-        self.partitionCount = partitionCount
-        self.replicationFactor = replicationFactor
-        self.configs = configs
-    }
 }
 
 /// The conditions that a StreamsGroupHeartbeat response reports in its list of statuses.

@@ -14,11 +14,6 @@ package struct ShareEffects: Equatable, Sendable {
     package struct Completion: Hashable, Sendable {
         package let waiter: UInt64
         package let error: ErrorCode
-
-        package init(waiter: UInt64, error: ErrorCode) {
-            self.waiter = waiter
-            self.error = error
-        }
     }
 
     /// An event for the log.

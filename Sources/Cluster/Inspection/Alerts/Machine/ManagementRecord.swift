@@ -58,8 +58,6 @@ package struct InspectionProgress: Hashable, Sendable {
     package var reportedThrough: CivilDate?
     /// The brokers that do not take part.
     package var notInspected: [NodeID] = []
-
-    package init() {}
 }
 
 /// The note of a topic, with an offset of the metadata log at which the topic existed. Metadata from that offset on which

@@ -13,13 +13,6 @@ package struct ScramCredential: Hashable, Sendable {
     package static let iterationsMin: Int32 = 4096
     package static let iterationsMax: Int32 = 16384
 
-    package init(salt: [UInt8], storedKey: [UInt8], serverKey: [UInt8], iterations: Int32) {
-        self.salt = salt
-        self.storedKey = storedKey
-        self.serverKey = serverKey
-        self.iterations = iterations
-    }
-
     /// A user and the id of the mechanism (1 SHA-256, 2 SHA-512). Names are compared byte by byte, like principals:
     /// otherwise a user could authenticate with an equivalent name to which no ACL applies.
     package struct Key: Hashable, Sendable, Comparable {

@@ -36,20 +36,10 @@ package struct LivenessReport: Equatable, Sendable {
     package var peers: [Peer] = []
     /// Orders the reports of one process.
     package var beat: Int64 = 0
-
-    package init(broker: NodeID, epoch: BrokerEpoch, threshold: Threshold) {
-        self.broker = broker
-        self.epoch = epoch
-        self.threshold = threshold
-    }
 }
 
 /// The controller's answer to a `LivenessReport`.
 package struct LivenessAnswer: Equatable, Sendable {
     /// Another broker cannot use the object store, and the controller wants to know whether this one can.
     package var asksAboutStore: Bool
-
-    package init(asksAboutStore: Bool) {
-        self.asksAboutStore = asksAboutStore
-    }
 }

@@ -8,22 +8,12 @@ package import Wire
 package struct AbsentTopics: Sendable {
     /// What to do after a listing of the store. No part waits for another, because a full store takes no marks.
     package struct Plan: Equatable, Sendable {
-        package var garbage: [TopicID]
+        package var garbage: [TopicID] = []
         /// The strays that this process meets for the first time.
-        package var newStrays: [TopicID]
-        package var newMarks: [TopicMark]
+        package var newStrays: [TopicID] = []
+        package var newMarks: [TopicMark] = []
         /// The marks of topics that have left the store, or that the metadata has again, as after a restore.
-        package var obsoleteMarks: [TopicMark]
-
-        package init(
-            garbage: [TopicID] = [], newStrays: [TopicID] = [], newMarks: [TopicMark] = [],
-            obsoleteMarks: [TopicMark] = []
-        ) {
-            self.garbage = garbage
-            self.newStrays = newStrays
-            self.newMarks = newMarks
-            self.obsoleteMarks = obsoleteMarks
-        }
+        package var obsoleteMarks: [TopicMark] = []
     }
 
     private struct Stray {

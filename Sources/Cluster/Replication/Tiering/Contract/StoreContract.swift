@@ -32,11 +32,6 @@ package struct StoreContract: Sendable {
         package var peer: NodeID
         /// Whether new leaders wait for it.
         package var isAwaited: Bool
-
-        package init(peer: NodeID, isAwaited: Bool) {
-            self.peer = peer
-            self.isAwaited = isAwaited
-        }
     }
 
     private let localID: NodeID

@@ -23,11 +23,6 @@ package struct Fence: Sendable {
         /// A notice that has existed. The newest notice is never deleted, so the listing cannot be empty then.
         package var first: Offset?
         package var waiters: [Waiter]
-
-        package init(first: Offset?, waiters: [Waiter]) {
-            self.first = first
-            self.waiters = waiters
-        }
     }
 
     /// The last offset of the metadata that the replicas have applied.

@@ -14,11 +14,6 @@ package struct ManifestWriter: Sendable {
         package var offsets: Range<Offset>
         /// An estimate.
         package var byteCount: Int64
-
-        package init(offsets: Range<Offset>, byteCount: Int64) {
-            self.offsets = offsets
-            self.byteCount = byteCount
-        }
     }
 
     /// What a manifest says about its topic and its writer.

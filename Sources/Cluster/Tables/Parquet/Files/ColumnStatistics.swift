@@ -13,19 +13,6 @@ package struct ColumnStatistics: Hashable, Sendable {
     /// Inclusive, in the form of `ColumnValue.serialized`. Nil if no bound is known.
     package var lowerBound: [UInt8]?
     package var upperBound: [UInt8]?
-
-    package init(
-        fieldID: Int32, byteCount: Int64, valueCount: Int64, nullCount: Int64, nanCount: Int64?, lowerBound: [UInt8]?,
-        upperBound: [UInt8]?
-    ) {
-        self.fieldID = fieldID
-        self.byteCount = byteCount
-        self.valueCount = valueCount
-        self.nullCount = nullCount
-        self.nanCount = nanCount
-        self.lowerBound = lowerBound
-        self.upperBound = upperBound
-    }
 }
 
 /// The counts and extremes of a column outside of lists and maps, in one or more row groups.

@@ -3,7 +3,7 @@ package struct ColumnField: Hashable, Sendable {
     package var id: Int32
     package var name: String
     package var type: ColumnType
-    package var isRequired: Bool
+    package var isRequired: Bool = false
 
     /// The schema of a file of position deletes, with the ids that Iceberg reserves for it.
     package static let positionDeletes = [
@@ -13,13 +13,6 @@ package struct ColumnField: Hashable, Sendable {
 
     /// The most fields on a path. It bounds recursion, and keeps a level within a byte.
     package static let depthMax = 32
-
-    package init(id: Int32, name: String, type: ColumnType, isRequired: Bool = false) {
-        self.id = id
-        self.name = name
-        self.type = type
-        self.isRequired = isRequired
-    }
 
     /// Throws `invalidSchema` unless a file can have these fields.
     static func validate(_ fields: [ColumnField]) throws(ParquetError) {

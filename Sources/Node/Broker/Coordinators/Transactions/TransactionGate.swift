@@ -2,8 +2,8 @@ import Configuration
 package import Coordination
 package import Core
 import Messages
-package import Metadata
-package import Replicas
+import Metadata
+import Replicas
 import Serving
 package import System
 
@@ -50,15 +50,6 @@ package struct TransactionGate: Sendable {
         var producer: TransactionalProducer
         var partition: Partition
         var client: TransactionClient
-
-        package init(
-            transactionalID: String, producer: TransactionalProducer, partition: Partition, client: TransactionClient
-        ) {
-            self.transactionalID = transactionalID
-            self.producer = producer
-            self.partition = partition
-            self.client = client
-        }
     }
 
     package enum Answer: Sendable {

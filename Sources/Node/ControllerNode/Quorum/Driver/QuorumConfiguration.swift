@@ -22,9 +22,4 @@ package struct QuorumConfiguration: Sendable {
     package var fetchBytesMax = QuorumTranslator.bytesMax
     /// The maximum size of a snapshot part: `controller.quorum.fetch.snapshot.max.bytes`.
     package var fetchSnapshotBytesMax = QuorumTranslator.bytesMax
-
-    package init(raft: RaftConfiguration, clusterID: String) {
-        self.raft = raft
-        self.clusterID = clusterID
-    }
 }

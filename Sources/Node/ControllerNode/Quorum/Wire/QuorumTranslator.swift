@@ -18,11 +18,6 @@ package struct QuorumTranslator: Sendable {
     /// `controller.quorum.fetch.snapshot.max.bytes`
     var fetchSnapshotBytesMax = Self.bytesMax
 
-    package init(clusterID: String, listenerName: String) {
-        self.clusterID = clusterID
-        self.listenerName = listenerName
-    }
-
     /// The parameters of a request that are needed for its response.
     package enum Inquiry: Hashable, Sendable {
         case vote

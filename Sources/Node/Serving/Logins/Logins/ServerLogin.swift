@@ -19,11 +19,6 @@ package struct ServerLogin: Sendable {
     package struct Renewed: Equatable, Sendable {
         package var mechanism: Mechanism
         package var name: String
-
-        package init(mechanism: Mechanism, name: String) {
-            self.mechanism = mechanism
-            self.name = name
-        }
     }
 
     package struct Success: Equatable, Sendable {
@@ -35,17 +30,7 @@ package struct ServerLogin: Sendable {
         /// The id of the delegation token with which the client authenticated; nil without one.
         package var tokenID: String?
         /// The groups that its token names.
-        package var groups: [String]
-
-        package init(
-            login: Renewed, lifetime: Interval?, answer: ByteSlice?, tokenID: String? = nil, groups: [String] = []
-        ) {
-            self.login = login
-            self.lifetime = lifetime
-            self.answer = answer
-            self.tokenID = tokenID
-            self.groups = groups
-        }
+        package var groups: [String] = []
     }
 
     package enum Step: Equatable, Sendable {

@@ -37,11 +37,6 @@ package struct PolledReads: Hashable, Sendable {
         package var node: NodeID
         package var leaderEpoch: LeaderEpoch
 
-        package init(node: NodeID, leaderEpoch: LeaderEpoch) {
-            self.node = node
-            self.leaderEpoch = leaderEpoch
-        }
-
         package static func < (lhs: Server, rhs: Server) -> Bool {
             (lhs.node, lhs.leaderEpoch) < (rhs.node, rhs.leaderEpoch)
         }

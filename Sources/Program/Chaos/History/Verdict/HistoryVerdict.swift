@@ -8,13 +8,6 @@ package struct HistoryVerdict: Hashable, Sendable {
         package var key: TopicPartition?
         package var count: Int
         package var isAllowed: Bool
-
-        package init(kind: AnomalyClass, key: TopicPartition?, count: Int, isAllowed: Bool) {
-            self.kind = kind
-            self.key = key
-            self.count = count
-            self.isAllowed = isAllowed
-        }
     }
 
     /// The errors, sorted by class and partition, up to `CheckOptions.detailsMax` of each.
@@ -68,21 +61,10 @@ package struct Anomaly: Hashable, Sendable {
     package var kind: AnomalyClass
     /// Nil for cycles, which may involve several partitions.
     package var key: TopicPartition?
-    package var offsets: [Offset]
-    package var values: [WrittenValue]
+    package var offsets: [Offset] = []
+    package var values: [WrittenValue] = []
     /// The operations that demonstrate the anomaly: writers before readers, and earlier ones before later ones.
-    package var operations: [OperationID]
-
-    package init(
-        kind: AnomalyClass, key: TopicPartition?, offsets: [Offset] = [], values: [WrittenValue] = [],
-        operations: [OperationID] = []
-    ) {
-        self.kind = kind
-        self.key = key
-        self.offsets = offsets
-        self.values = values
-        self.operations = operations
-    }
+    package var operations: [OperationID] = []
 }
 
 extension Anomaly: CustomStringConvertible {

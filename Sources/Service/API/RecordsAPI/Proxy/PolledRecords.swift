@@ -1,4 +1,4 @@
-package import Core
+import Core
 
 /// The records that a poll has gathered for its response, and the limits at which the poll ends.
 package struct PolledRecords: Sendable {
@@ -19,14 +19,6 @@ package struct PolledRecords: Sendable {
         /// JSON.
         let key: [UInt8]
         let value: [UInt8]
-
-        package init(topic: String, partition: PartitionIndex, offset: Offset, key: [UInt8], value: [UInt8]) {
-            self.topic = topic
-            self.partition = partition
-            self.offset = offset
-            self.key = key
-            self.value = value
-        }
     }
 
     private static let countMax = 10_000

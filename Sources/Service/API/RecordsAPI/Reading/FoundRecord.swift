@@ -31,8 +31,6 @@ package struct FoundRecord: Sendable {
         var keepsValues = false
         /// Whether keys and values in a `ConnectEnvelope` are kept whole, to be made readable.
         var keepsEnvelopes = false
-
-        package init() {}
     }
 
     /// A key, a value or a part of a header.

@@ -12,12 +12,6 @@ package struct ReadCursor: Hashable, Sendable {
         package var offset: Offset
         /// The epoch of the last batch that was read, by which the leader detects a truncation.
         package var epoch: LeaderEpoch
-
-        package init(partition: PartitionIndex, offset: Offset, epoch: LeaderEpoch) {
-            self.partition = partition
-            self.offset = offset
-            self.epoch = epoch
-        }
     }
 
     package var topic: TopicID

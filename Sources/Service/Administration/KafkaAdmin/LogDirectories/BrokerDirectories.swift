@@ -16,12 +16,6 @@ package struct BrokerDirectories: Hashable, Sendable {
         /// Sorted by name.
         package var replicas: [Replica] = []
 
-        package init(path: String, usableBytes: Int64? = nil, replicas: [Replica] = []) {
-            self.path = path
-            self.usableBytes = usableBytes
-            self.replicas = replicas
-        }
-
         /// The size of all replicas and copies in bytes.
         package var size: Int64 { self.replicas.reduce(0) { $0.addingSize($1.size) } }
     }

@@ -11,8 +11,6 @@ package struct ClusterSample: Hashable, Sendable {
         package var disks: BrokerDisks?
         /// The groups that it coordinates.
         package var groups: [ExactText: Group] = [:]
-
-        package init() {}
     }
 
     package struct Group: Hashable, Sendable {
@@ -34,13 +32,6 @@ package struct ClusterSample: Hashable, Sendable {
     package var moves: [RunningMove]
     /// The brokers that have responded.
     package var reports: [NodeID: Report]
-
-    package init(time: Instant, overview: ClusterOverview, moves: [RunningMove], reports: [NodeID: Report]) {
-        self.time = time
-        self.overview = overview
-        self.moves = moves
-        self.reports = reports
-    }
 }
 
 extension Admin {

@@ -18,11 +18,6 @@ package enum MoveObstacle: Hashable, Sendable, CustomStringConvertible {
     package struct Report: Hashable, Sendable {
         package var hasReplica: Bool
         package var hasOfflineDirectory: Bool
-
-        package init(hasReplica: Bool, hasOfflineDirectory: Bool) {
-            self.hasReplica = hasReplica
-            self.hasOfflineDirectory = hasOfflineDirectory
-        }
     }
 
     /// The most lasting obstacle of a move; nil if it only has to copy records.

@@ -34,12 +34,6 @@ package struct NodeStatus: Sendable {
     /// The paths of the log directories whose writes stand still.
     package var hungDirectories: [String] = []
 
-    package init(nodeID: NodeID, image: MetadataImage, leader: NodeID) {
-        self.nodeID = nodeID
-        self.image = image
-        self.leader = leader
-    }
-
     /// Why the node has no active controller, or is not registered as a broker; nil if it has joined.
     package var joinProblem: String? {
         if let refusal = self.broker?.refusal, let text = self.text(of: refusal) { return text }

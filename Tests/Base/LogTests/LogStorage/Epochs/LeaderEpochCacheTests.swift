@@ -1,6 +1,7 @@
 import Core
-import Log
 import Testing
+
+@testable import Log
 
 @Suite("Leader epoch cache")
 struct LeaderEpochCacheTests {

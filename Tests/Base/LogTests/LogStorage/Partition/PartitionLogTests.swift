@@ -1,9 +1,10 @@
 import Core
-import Log
 import SimulatedStorage
 import System
 import Testing
 import Wire
+
+@testable import Log
 
 @Suite("A partition's log")
 struct PartitionLogTests {

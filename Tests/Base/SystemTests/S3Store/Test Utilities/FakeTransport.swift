@@ -1,7 +1,8 @@
 import Core
 import Synchronization
-import System
 import Testing
+
+@testable import System
 
 /// Gives prepared responses at once, and repeats the last one. It opens no connection and does not pause.
 final class FakeTransport: S3Transport {

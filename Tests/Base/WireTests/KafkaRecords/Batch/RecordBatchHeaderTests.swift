@@ -1,6 +1,7 @@
 import Core
 import Testing
-import Wire
+
+@testable import Wire
 
 @Suite("Record batch header")
 struct RecordBatchHeaderTests {

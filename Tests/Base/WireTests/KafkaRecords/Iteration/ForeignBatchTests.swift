@@ -1,7 +1,8 @@
 import Core
 import TestSupport
 import Testing
-import Wire
+
+@testable import Wire
 
 /// Batches of other producers can be read and validated, and any corruption is detected.
 @Suite("Batches of other producers")

@@ -1,6 +1,7 @@
-import Coordination
 import Core
 import Testing
+
+@testable import Coordination
 
 @Suite struct StickyAssignorTests {
     private typealias Member = StickyAssignor.Member

@@ -1,7 +1,8 @@
-import Coordination
 import Core
 import Messages
 import Testing
+
+@testable import Coordination
 
 @Suite struct StreamsTopologyTests {
     /// The internal topics that the first member of a topology causes to be created, with their partition counts.

@@ -1,6 +1,7 @@
-import Chaos
 import Core
 import Testing
+
+@testable import Chaos
 
 /// Anomalies in the order of a process's operations.
 struct SessionAnomalyTests {

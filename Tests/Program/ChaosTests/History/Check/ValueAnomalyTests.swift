@@ -1,6 +1,7 @@
-import Chaos
 import Core
 import Testing
+
+@testable import Chaos
 
 /// Anomalies of single values.
 struct ValueAnomalyTests {

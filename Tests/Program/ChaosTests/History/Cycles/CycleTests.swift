@@ -1,6 +1,7 @@
-import Chaos
 import Core
 import Testing
+
+@testable import Chaos
 
 /// Cycles of operations.
 struct CycleTests {

@@ -27,12 +27,6 @@ package struct StickyAssignor {
         package var id: String
         package var taskCount: Int32
         package var isStateful: Bool
-
-        package init(id: String, taskCount: Int32, isStateful: Bool) {
-            self.id = id
-            self.taskCount = taskCount
-            self.isStateful = isStateful
-        }
     }
 
     /// A task during the assignment. Members and processes are positions in arrays.
