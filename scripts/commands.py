@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Generates the table of all commands in docs/commands.md from the help of a built program."""
+"""Generates the table of all commands in docs/reference/commands.md from the help of a built program."""
 import argparse
 import re
 import subprocess
@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-PAGE = Path(__file__).resolve().parent.parent / "docs" / "commands.md"
+PAGE = Path(__file__).resolve().parent.parent / "docs" / "reference" / "commands.md"
 HEADING = "## All commands\n"
 # A name and its summary, which may continue on lines that are indented further.
 ENTRY = re.compile(r"^  (\S+)(.*(?:\n   .*)*)", re.MULTILINE)
@@ -34,7 +34,7 @@ def main() -> int:
     if not options.check:
         PAGE.write_text(page, encoding="utf-8")
     elif page != written:
-        print(f"docs/commands.md is out of date; run scripts/commands.py {options.program}")
+        print(f"docs/reference/commands.md is out of date; run scripts/commands.py {options.program}")
         return 1
     return 0
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Generates the table of all metrics in docs/metrics.md. With --check, it fails if the table is out of date.
+"""Generates the table of all metrics in docs/reference/metrics.md. With --check, it fails if the table is out of date.
 
 Names and meanings come from the sources, where a metric is declared by its name followed by its help text. Types and
 labels come from Tests/Compatibility/interfaces.txt, which `make interfaces` reads from a running cluster.
@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-PAGE = ROOT / "docs" / "metrics.md"
+PAGE = ROOT / "docs" / "reference" / "metrics.md"
 HEADING = "## All metrics\n"
 TEXT = r'"(?:[^"\\\n]|\\.)*"'
 DECLARATION = re.compile(rf'(histogram\(\s*)?"((?:apus|process)_[a-z0-9_]+)",\s*(help\b|{TEXT}(?:\s*\+\s*{TEXT})*)')
@@ -50,8 +50,8 @@ def main() -> int:
     if "--check" not in sys.argv:
         PAGE.write_text(page, encoding="utf-8")
     elif page != written:
-        problems.append("docs/metrics.md is out of date; run scripts/metrics.py")
-    print("\n".join(problems) or f"docs/metrics.md has all {len(declared)} metrics")
+        problems.append("docs/reference/metrics.md is out of date; run scripts/metrics.py")
+    print("\n".join(problems) or f"docs/reference/metrics.md has all {len(declared)} metrics")
     return 1 if problems else 0
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks that the code uses every supported setting.
 
-docs/configuration.md lists the supported settings. The name of each of them must occur outside of the declarations. If
+docs/reference/configuration.md lists the supported settings. The name of each of them must occur outside of the declarations. If
 its value is stored in a typed configuration (`self.loopCount = settings.int("num.network.threads")`), code outside of
 Configuration must use that property. Broker defaults of topic settings are used together with the topic setting,
 whose declaration names its property.
@@ -44,7 +44,7 @@ def main() -> int:
         names.add(name)
         properties.setdefault(name, set()).add(word)
     unread = []
-    rows = [match for match in map(ROW.match, (ROOT / "docs/configuration.md").read_text().splitlines()) if match]
+    rows = [match for match in map(ROW.match, (ROOT / "docs/reference/configuration.md").read_text().splitlines()) if match]
     for row in rows:
         name = row[2] or row[1]
         used = properties.get(name)

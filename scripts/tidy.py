@@ -40,6 +40,7 @@ EXIT = re.compile(r"(?<![\w.])exit\(")
 VAGUE = re.compile(r"\b(?:nobody|somebody|whoever)\b|(?<!there) is no (?!longer\b|more\b)", re.I)
 CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.M | re.S)
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
+PAGE = re.compile(r"(?<![\w/])(docs/[\w/-]+\.md)(?:#([\w-]+))?")
 SWIFT_PATH = re.compile(r"`([A-Z]\w*/[\w/+ -]+\.swift)`")
 STOPWATCH = re.compile(r"\b(?:monotonic|perf_counter)(?:_ns)?\b|\btime\.time\(\) - [a-z]|\bassert .*\btime\.time\(\) *[-<>]")
 TIME_LIMIT = re.compile(r"\.timeLimit(?=\()")
@@ -200,6 +201,18 @@ def check_links() -> list[str]:
     return found
 
 
+def check_named_pages() -> list[str]:
+    """Pages or headings of the manual that code, alert rules or settings name, and that do not exist."""
+    found = []
+    for path in tracked("*.swift", "*.js", "*.html", "*.yaml", "*.yml", "*.tpl", "*.sh", "*.properties"):
+        for number, line in enumerate((ROOT / path).read_text(encoding="utf-8").split("\n"), 1):
+            for named in PAGE.finditer(line):
+                page = ROOT / named[1]
+                if not page.is_file() or (named[2] and named[2] not in anchors(page)):
+                    found.append(f"{path}:{number}: {named[0]} does not exist")
+    return found
+
+
 def check_paths() -> list[str]:
     """Swift files that the manual names by a path from `Sources` or from the root, and that do not exist."""
     found = []
@@ -226,7 +239,7 @@ def main() -> int:
     swift = [path for path in tracked("*.swift") if "/Generated/" not in path]
     found = [violation for path in swift for violation in check_swift(path, allowed)]
     found += check_allow_list(swift, allowed) + check_targets() + check_wording() + check_python_tests() + check_merges()
-    found += check_links() + check_paths() + check_locked_functions(swift)
+    found += check_links() + check_named_pages() + check_paths() + check_locked_functions(swift)
     print("\n".join(found) if found else f"{len(swift)} files comply with the rules")
     return 1 if found else 0
 

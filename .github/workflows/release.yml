@@ -66,4 +66,4 @@ jobs:
           GH_REPO: ${{ github.repository }}
         run: >
           gh release create "$GITHUB_REF_NAME" files/* --draft --verify-tag
-          --notes "CHANGELOG.md says what has changed, and docs/installing.md how to install these files."
+          --notes "CHANGELOG.md says what has changed, and docs/start/installing.md how to install these files."

@@ -318,7 +318,7 @@ def test_the_largest_long_is_not_rounded(render):
 
 def test_the_examples_of_the_manual_work_together(render, default_chart):
     values = {}
-    text = "".join((ROOT / "docs" / name).read_text() for name in ("kubernetes.md", "kubernetes-connectors.md"))
+    text = "".join((ROOT / "docs" / name).read_text() for name in ("start/kubernetes.md", "start/kubernetes-connectors.md"))
     for block in re.findall(r"```yaml\n(.*?)```", text, re.DOTALL):
         values |= yaml.safe_load(block)
     assert {"Ingress/kafka-console", "Job/kafka-apply", "ServiceMonitor/kafka-nodes"} < set(render(json.dumps(values)[1:-1], chart=default_chart))

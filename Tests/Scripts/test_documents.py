@@ -55,6 +55,15 @@ def test_a_link_needs_its_file_and_its_heading(tmp_path, link, exists):
     assert found == ([] if exists else [f"README.md:5: the target of the link ({link}) does not exist"])
 
 
+@pytest.mark.parametrize("named, exists", [
+    ("docs/use/a.md", True), ("docs/use/a.md#the-top", True), ("https://example.com/docs/b.md", True),
+    ("docs/a.md", False), ("docs/use/a.md#the-end", False)])
+def test_a_page_that_code_names_needs_its_file_and_its_heading(tmp_path, named, exists):
+    files = ["Tests/Log.swift", "console.js", "rules.yml", "stage.sh", "values.yaml"]
+    found = violations("tidy.py", tmp_path, {"docs/use/a.md": "# The top\n"} | dict.fromkeys(files, f'\n"See {named}."\n'))
+    assert found == ([] if exists else [f"{file}:2: {named} does not exist" for file in files])
+
+
 def test_a_swift_test_has_no_time_limit(tmp_path):
     found = violations("tidy.py", tmp_path, {
         "Sources/Node/README.md": "", "Tests/LogTests.swift": '@Test("reads", .timeLimit(.minutes(1)))\n'})
@@ -63,9 +72,9 @@ def test_a_swift_test_has_no_time_limit(tmp_path):
 
 def test_a_swift_file_that_the_manual_names_must_exist(tmp_path):
     found = violations("tidy.py", tmp_path, {
-        "docs/a.md": "`Node/Log.swift`, `Tests/LogTests.swift`\n`Node/Moved+Away.swift`\n", "Sources/Node/README.md": "",
+        "docs/use/a.md": "`Node/Log.swift`, `Tests/LogTests.swift`\n`Node/Moved+Away.swift`\n", "Sources/Node/README.md": "",
         "Sources/Node/Log.swift": "", "Tests/LogTests.swift": ""})
-    assert found == ["docs/a.md:2: Node/Moved+Away.swift does not exist"]
+    assert found == ["docs/use/a.md:2: Node/Moved+Away.swift does not exist"]
 
 
 @pytest.mark.parametrize("declaration, body, is_allowed", [

@@ -124,7 +124,7 @@ def run(lake, lines, capsys):
 def test_the_lines_of_the_manual_and_of_the_console_read_the_table(lake, capsys):
     topic = lake.topic(mode="off", name="orders")
     lake.write(topic, [lake.avro(topic, avro("Order", article="string", cents="long"))({"article": "cocoa", "cents": 1200})])
-    page = (ROOT / "docs" / "tables.md").read_text()
+    page = (ROOT / "docs" / "use" / "tables.md").read_text()
     switch_on, *views = re.findall(r"^apus (.*)", page, re.MULTILINE)
     lake.shell.run(switch_on)
     lake.rows(topic)

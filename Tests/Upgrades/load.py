@@ -14,7 +14,7 @@ PARTITIONS = range(3)
 CONSUMER = {"auto.offset.reset": "error", "check.crcs": True, "reconnect.backoff.max.ms": 500}
 # A batch must fit into the small segments of the topics.
 PRODUCER = {"batch.size": 1000, "reconnect.backoff.max.ms": 500}
-# librdkafka can wait for a group coordinator that has left, until any connection closes; see docs/clients.md. The idle
+# librdkafka can wait for a group coordinator that has left, until any connection closes; see docs/use/clients.md. The idle
 # time exceeds the 60 s of `socket.timeout.ms`, so a request that a broker does not answer is repeated no sooner.
 COPIER = {"transactional.id": "app-copier", "transaction.timeout.ms": 60_000 * PATIENCE, "connections.max.idle.ms": 70_000}
 # The seconds between two records of a partition. The programs of earlier releases are debug builds.

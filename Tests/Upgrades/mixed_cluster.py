@@ -1,4 +1,4 @@
-"""A cluster with logins and ACLs whose nodes change their program one by one, as docs/upgrading.md describes."""
+"""A cluster with logins and ACLs whose nodes change their program one by one, as docs/start/upgrading.md describes."""
 
 import contextlib
 import re

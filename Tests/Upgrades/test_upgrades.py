@@ -1,6 +1,6 @@
 """A cluster of the previous release becomes one of this version, node by node and under load.
 
-scripts/upgrades.sh runs these tests. The steps are those of docs/upgrading.md.
+scripts/upgrades.sh runs these tests. The steps are those of docs/start/upgrading.md.
 """
 
 import contextlib
@@ -183,7 +183,7 @@ def upgrade_all(cluster, load):
 
 
 def switch_on(cluster, load):
-    """The steps of docs/upgrading.md for a cluster whose nodes are all upgraded."""
+    """The steps of docs/start/upgrading.md for a cluster whose nodes are all upgraded."""
     for node in NODES:
         cluster.configure(node, ["apus.schema.registry.enable=true", f"apus.mirror.credentials.dir={cluster.folder.parent}/sources"])
         upgrade(cluster, load, node)

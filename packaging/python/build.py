@@ -39,7 +39,7 @@ Requires-Python: >=3.9
 Description-Content-Type: text/markdown
 
 This package has the program `apus`, the pytest fixture `apus_cluster`, and the class `apus.Cluster`.
-The guide is in the installed file `apus/bundle/share/doc/apus/docs/testing.md`.
+The guide is in the installed file `apus/bundle/share/doc/apus/docs/start/testing.md`.
 """
 WHEEL = """\
 Wheel-Version: 1.0

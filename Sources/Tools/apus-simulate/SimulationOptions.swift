@@ -8,7 +8,7 @@ enum SimulationOptions {
         discussion: """
             The same seed produces the same simulation on every machine. --seed runs one simulation. --seeds and \
             --fresh run many in separate processes, shrink each failure and print it as one line of JSON. Exits with 1 \
-            if a check fails. See docs/simulation.md.
+            if a check fails. See docs/internals/simulation.md.
             """,
         options: [
             OptionDeclaration("--seed", value: "N", "The seed of a single simulation; default: 1."),

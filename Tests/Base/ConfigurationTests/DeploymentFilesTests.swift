@@ -28,7 +28,7 @@ struct DeploymentFilesTests {
             "broker.id=-1\nzookeeper.connect=zk:2181\nauthorizer.class.name=kafka.security.authorizer.AclAuthorizer"
         let problems = try self.report(text).problems
         #expect(problems.count == 3 && problems[0].hasPrefix("f:2: zookeeper.connect") && problems[0].contains("KRaft"))
-        #expect(problems.last?.hasSuffix("docs/migrating.md.") == true)
+        #expect(problems.last?.hasSuffix("docs/start/migrating.md.") == true)
         let error = #expect(throws: ConfigurationError.self) { try BrokerConfigurationTests.load(text) }
         #expect(error?.message == problems.joined(separator: "\n"))
     }

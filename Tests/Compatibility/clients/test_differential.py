@@ -1,4 +1,4 @@
-"""Random sequences of requests get the same responses from Kafka and Apus, except as docs/differences.md lists.
+"""Random sequences of requests get the same responses from Kafka and Apus, except as docs/reference/differences.md lists.
 
 Skipped where Kafka is absent. DIFFERENTIAL_SEEDS=1..100 runs other seeds. A failure prints the fewest steps that it
 found to cause the difference, and the commands that run the seed and these steps again.
@@ -134,5 +134,5 @@ def test_only_the_start_of_a_partition_that_was_added_is_accepted():
 
 
 def test_the_page_lists_exactly_the_accepted_differences():
-    listed = re.findall(r"^\| `([a-z0-9-]+)` \|", (ROOT / "docs" / "differences.md").read_text(), re.MULTILINE)
+    listed = re.findall(r"^\| `([a-z0-9-]+)` \|", (ROOT / "docs" / "reference" / "differences.md").read_text(), re.MULTILINE)
     assert sorted(listed) == sorted(row.name for row in KNOWN)

@@ -1,4 +1,4 @@
-"""docs/protocol.md contains the same versions as the ApiVersions responses of running nodes."""
+"""docs/reference/protocol.md contains the same versions as the ApiVersions responses of running nodes."""
 
 from cluster import ROOT
 from subscriptions import subscribed
@@ -9,7 +9,7 @@ def test_the_page_lists_what_is_served(cluster):
     with subscribed(cluster, "page", {"match": "client_id=none"}):
         listeners = {"broker": advertised(cluster.port), "controller": advertised(cluster.port + 100)}
     told, served = {}, {}
-    for line in (ROOT / "docs" / "protocol.md").read_text().splitlines():
+    for line in (ROOT / "docs" / "reference" / "protocol.md").read_text().splitlines():
         cells = [cell.strip() for cell in line.split("|")[1:-1]]
         if len(cells) == 6 and cells[0].isdigit():
             told[int(cells[0])] = cells[5]

@@ -96,7 +96,7 @@ def own_answers():
 
 
 def is_refused_by_apus_only(name, value):
-    """The differences in docs/differences.md."""
+    """The differences in docs/reference/differences.md."""
     needs_restart = name == "config.providers" or name.startswith("sasl.")
     return needs_restart or (name in ("ssl.cipher.suites", "ssl.enabled.protocols") and value in ("x", "x,x"))
 
@@ -146,7 +146,7 @@ def either(request):
 def test_the_tables_have_every_dynamic_config():
     tried = {(scope, name, value) for scopes, name, values in dynamic_configs() for scope in scopes for value in values}
     assert {row[:3] for row in kafka_answers()} == tried
-    page = (ROOT / "docs/configuration.md").read_text()
+    page = (ROOT / "docs/reference/configuration.md").read_text()
     dynamic = set(re.findall(r"^\| `([^`]+)` \|[^|]*\| (?:all brokers|one broker) \|", page, re.MULTILINE))
     assert dynamic - {name for _, name, _ in tried} == OWN_BOUNDS.keys() | OWN_VALUES.keys()
 

@@ -34,7 +34,7 @@ def test_an_unknown_option_does_not_count_as_handled(apus):
 
 
 def test_the_list_has_each_tool_of_the_manual():
-    page = (pathlib.Path(__file__).parents[3] / "docs/commands.md").read_text()
+    page = (pathlib.Path(__file__).parents[3] / "docs/reference/commands.md").read_text()
     assert sorted(set(re.findall(r"`kafka-([a-z-]+)`", page))) == TOOLS
 
 

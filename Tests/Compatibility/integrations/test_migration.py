@@ -1,4 +1,4 @@
-"""The migration in place of docs/migrating.md: Kafka becomes Apus one node at a time, while a producer writes."""
+"""The migration in place of docs/start/migrating.md: Kafka becomes Apus one node at a time, while a producer writes."""
 
 import contextlib
 import os

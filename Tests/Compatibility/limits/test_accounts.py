@@ -1,4 +1,4 @@
-"""Accounts for customers: the commands in docs/tenants.md work as printed, and addresses are allowed and denied."""
+"""Accounts for customers: the commands in docs/operate/tenants.md work as printed, and addresses are allowed and denied."""
 
 import os
 import re
@@ -49,7 +49,7 @@ def test_denied_addresses_are_rejected_before_the_handshake(cluster):
 
 @pytest.fixture(scope="module")
 def documented(apus, tmp_path_factory, module_ports):
-    """The cluster that docs/tenants.md uses, and the directory in which it was started."""
+    """The cluster that docs/operate/tenants.md uses, and the directory in which it was started."""
     folder = tmp_path_factory.mktemp("accounts")
     wait_until(lambda: not any(map(is_listening, PORTS)), 120, "the ports of the example clusters are free")
     (folder / "cluster-configs").symlink_to(ROOT / "cluster-configs")
@@ -72,8 +72,8 @@ def documented(apus, tmp_path_factory, module_ports):
 
 
 def commands(title):
-    """The commands in a section of docs/tenants.md."""
-    text = (ROOT / "docs" / "tenants.md").read_text()
+    """The commands in a section of docs/operate/tenants.md."""
+    text = (ROOT / "docs" / "operate" / "tenants.md").read_text()
     section = text.split(f"\n## {title}\n")[1].split("\n## ")[0]
     return [line.strip() for block in re.findall(r"```\n(.*?)```", section, re.DOTALL) for line in block.splitlines()]
 

@@ -567,7 +567,7 @@ def write(path, value):
 
 def test_the_examples_of_the_manual_work(empty_cluster):
     api = Client(empty_cluster)
-    blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "docs/api.md").read_text(), re.DOTALL | re.MULTILINE)
+    blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "docs/use/api.md").read_text(), re.DOTALL | re.MULTILINE)
     script = "".join(blocks).replace("http://localhost:8080", api.url).replace("admin:PASSWORD", f"admin:{SECRETS['admin']}")
     done = subprocess.run(["bash", "-euo", "pipefail", "-c", script], capture_output=True, text=True, check=False, timeout=30 * PATIENCE)
     assert done.returncode == 0, done.stdout[-2000:] + done.stderr

@@ -1,4 +1,4 @@
-"""The examples of docs/first-hour.md run as they are written, and print what the page shows. Only the ports differ."""
+"""The examples of docs/start/first-hour.md run as they are written, and print what the page shows. Only the ports differ."""
 
 import os
 import pathlib
@@ -76,7 +76,7 @@ class Terminal:
 
 def test_the_examples_print_what_the_page_shows(apus, tmp_path):
     port = free_port()
-    page = (ROOT / "docs" / "first-hour.md").read_text()
+    page = (ROOT / "docs" / "start" / "first-hour.md").read_text()
     page = re.sub(r"\b19\d{3}\b", lambda found: str(int(found[0]) - FIRST_PORT + port), page)
     blocks = BLOCK.findall(page)
     assert len(blocks) == page.count("```") // 2 > 0

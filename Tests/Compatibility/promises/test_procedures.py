@@ -10,21 +10,23 @@ from cluster import ROOT, wait_until
 from manual import KINDS, Procedure, Site, sections
 from tools import needs_kafka
 
-PAGES = ["disks.md", "groups.md", "installing.md", "migrating.md", "operating.md", "quorum.md", "repair-lost-disk.md",
-         "repair-lost-quorum.md", "repair-node-start.md", "repair-store.md", "scaling.md", "storage.md", "tenants.md", "upgrading.md"]
+PAGES = ["operate/disks.md", "use/groups.md", "start/installing.md", "start/migrating.md", "operate/operating.md",
+         "operate/quorum.md", "repair/repair-lost-disk.md", "repair/repair-lost-quorum.md",
+         "repair/repair-node-start.md", "repair/repair-store.md", "operate/scaling.md", "operate/storage.md",
+         "operate/tenants.md", "start/upgrading.md"]
 # Sections whose commands change the machine or need other software. These files test the same steps.
 ELSEWHERE = {
-    ("installing.md", "Installing"): "Compatibility/promises/test_installation.py",
-    ("installing.md", "Package"): "Packaging/test_debian.py",
-    ("installing.md", "Tarball"): "Packaging/test_bundles.py",
-    ("installing.md", "Wheel"): "Packaging/test_bundles.py",
-    ("installing.md", "Source"): "Compatibility/promises/test_installation.py",
-    ("installing.md", "Image"): "Packaging/test_image.py",
-    ("installing.md", "Compose"): "Packaging/test_image.py",
-    ("migrating.md", "With a mirror"): "Compatibility/integrations/test_mirror_sources.py",
-    ("migrating.md", "With MirrorMaker 2"): "Compatibility/integrations/test_connect.py",
-    ("migrating.md", "Kafka Connect"): "Compatibility/integrations/test_connect.py",
-    ("tenants.md", "Accounts for customers"): "Compatibility/limits/test_accounts.py",
+    ("start/installing.md", "Installing"): "Compatibility/promises/test_installation.py",
+    ("start/installing.md", "Package"): "Packaging/test_debian.py",
+    ("start/installing.md", "Tarball"): "Packaging/test_bundles.py",
+    ("start/installing.md", "Wheel"): "Packaging/test_bundles.py",
+    ("start/installing.md", "Source"): "Compatibility/promises/test_installation.py",
+    ("start/installing.md", "Image"): "Packaging/test_image.py",
+    ("start/installing.md", "Compose"): "Packaging/test_image.py",
+    ("start/migrating.md", "With a mirror"): "Compatibility/integrations/test_mirror_sources.py",
+    ("start/migrating.md", "With MirrorMaker 2"): "Compatibility/integrations/test_connect.py",
+    ("start/migrating.md", "Kafka Connect"): "Compatibility/integrations/test_connect.py",
+    ("operate/tenants.md", "Accounts for customers"): "Compatibility/limits/test_accounts.py",
 }
 TESTED = set()
 BOTH = ("dynamic", "static")
@@ -78,7 +80,7 @@ def brokers(site):
     return re.findall(r"^ *(\d+) ", site.run("apus brokers list"), re.MULTILINE)
 
 
-@follows("quorum.md", "Start with a dynamic quorum", ["dynamic", "auto-join"])
+@follows("operate/quorum.md", "Start with a dynamic quorum", ["dynamic", "auto-join"])
 def test_start_with_a_dynamic_quorum(procedure, site):
     site.first_voters = (1, 2)
     for node, roles in {1: "controller", 2: "controller", 3: "broker"}.items():
@@ -91,7 +93,7 @@ def test_start_with_a_dynamic_quorum(procedure, site):
     assert site.has_voters(1, 2)
 
 
-@follows("quorum.md", "Upgrade a static quorum", ["static"])
+@follows("operate/quorum.md", "Upgrade a static quorum", ["static"])
 def test_upgrade_a_static_quorum(procedure, site):
     site.found()
     fill(site)
@@ -106,7 +108,7 @@ def test_upgrade_a_static_quorum(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("quorum.md", "Add and remove a voter", ["dynamic"])
+@follows("operate/quorum.md", "Add and remove a voter", ["dynamic"])
 def test_add_and_remove_a_voter(procedure, site):
     site.found()
     fill(site)
@@ -120,7 +122,7 @@ def test_add_and_remove_a_voter(procedure, site):
     assert_survives(site, 4)
 
 
-@follows("repair-lost-disk.md", "Replace the disk of a voter", KINDS, quick=["dynamic"])
+@follows("repair/repair-lost-disk.md", "Replace the disk of a voter", KINDS, quick=["dynamic"])
 def test_replace_the_disk_of_a_voter(procedure, site):
     site.found()
     fill(site)
@@ -136,7 +138,7 @@ def test_replace_the_disk_of_a_voter(procedure, site):
     assert_survives(site, 1)
 
 
-@follows("repair-lost-quorum.md", "Recover from a lost majority", quick=BOTH)
+@follows("repair/repair-lost-quorum.md", "Recover from a lost majority", quick=BOTH)
 def test_recover_from_a_lost_majority(procedure: Procedure, site: Site) -> None:
     def refusal(line: str) -> str:
         done = site.attempt(line)
@@ -173,7 +175,7 @@ def test_recover_from_a_lost_majority(procedure: Procedure, site: Site) -> None:
     assert_survives(site, 0)
 
 
-@follows("disks.md", "See what is where")
+@follows("operate/disks.md", "See what is where")
 def test_see_what_is_where(procedure, site):
     site.found()
     fill(site)
@@ -181,7 +183,7 @@ def test_see_what_is_where(procedure, site):
     assert str(site.disk(2, 2)) in output and "orders-3" in output
 
 
-@follows("disks.md", "Move replicas between disks")
+@follows("operate/disks.md", "Move replicas between disks")
 def test_move_replicas_between_disks(procedure, site):
     site.found()
     fill(site)
@@ -190,7 +192,7 @@ def test_move_replicas_between_disks(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("disks.md", "Add a disk", KINDS, quick=["dynamic"])
+@follows("operate/disks.md", "Add a disk", KINDS, quick=["dynamic"])
 def test_add_a_disk(procedure, site):
     site.found()
     fill(site)
@@ -201,7 +203,7 @@ def test_add_a_disk(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("disks.md", "Replace a healthy disk", KINDS, quick=["static"])
+@follows("operate/disks.md", "Replace a healthy disk", KINDS, quick=["static"])
 def test_replace_a_healthy_disk(procedure, site):
     site.found()
     fill(site)
@@ -215,7 +217,7 @@ def test_replace_a_healthy_disk(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("repair-lost-disk.md", "Replace a failed disk", KINDS)
+@follows("repair/repair-lost-disk.md", "Replace a failed disk", KINDS)
 def test_replace_a_failed_disk(procedure, site):
     site.found()
     fill(site)
@@ -226,7 +228,7 @@ def test_replace_a_failed_disk(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("upgrading.md", "Restart the nodes", KINDS)
+@follows("start/upgrading.md", "Restart the nodes", KINDS)
 def test_roll(procedure, site):
     site.found()
     fill(site)
@@ -237,7 +239,7 @@ def test_roll(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("scaling.md", "Add a broker or a zone")
+@follows("operate/scaling.md", "Add a broker or a zone")
 def test_add_a_broker(procedure, site):
     site.found()
     fill(site)
@@ -255,7 +257,7 @@ def add_filled_broker(site):
     wait_until(lambda: replicas_on(site, 3, 1) + replicas_on(site, 3, 2), 10, "broker 3 has replicas")
 
 
-@follows("scaling.md", "Remove a broker")
+@follows("operate/scaling.md", "Remove a broker")
 def test_remove_a_broker(procedure, site):
     add_filled_broker(site)
     procedure.step(3)
@@ -263,7 +265,7 @@ def test_remove_a_broker(procedure, site):
     assert_survives(site, 1)
 
 
-@follows("repair-lost-disk.md", "Replace a dead broker")
+@follows("repair/repair-lost-disk.md", "Replace a dead broker")
 def test_replace_a_dead_broker(procedure, site):
     add_filled_broker(site)
     site.end(3)
@@ -272,7 +274,7 @@ def test_replace_a_dead_broker(procedure, site):
     assert_survives(site, 1)
 
 
-@follows("repair-store.md", "Restore a cluster")
+@follows("repair/repair-store.md", "Restore a cluster")
 def test_restore_a_cluster(procedure, site):
     store = site.folder / "store"
     store.mkdir()
@@ -293,7 +295,7 @@ def test_restore_a_cluster(procedure, site):
 
 @needs_kafka
 @pytest.mark.timeout(900)
-@follows("migrating.md", "In place")
+@follows("start/migrating.md", "In place")
 def test_migrate_in_place(procedure, site):
     site.found(kafka=True)
     site.create("formed", replicas=3)
@@ -308,7 +310,7 @@ def test_migrate_in_place(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("operating.md", "Start a node", ["static"], quick=["static"])
+@follows("operate/operating.md", "Start a node", ["static"], quick=["static"])
 def test_start_a_node(procedure, site):
     site.first_voters = (1,)
     site.prepare(1)
@@ -316,27 +318,27 @@ def test_start_a_node(procedure, site):
     assert procedure.step(1).endswith("hello\n")
 
 
-@follows("operating.md", "Format the nodes of a cluster", ["static"])
+@follows("operate/operating.md", "Format the nodes of a cluster", ["static"])
 def test_formatting(procedure, site):
     site.prepare(1)
     assert str(site.disk(1, 2)) in procedure.step(1)
     assert site.directory(1)
 
 
-@follows("operating.md", "Connection limits")
+@follows("operate/operating.md", "Connection limits")
 def test_connection_limits(procedure, site):
     site.found()
     procedure.step(0)
     wait_until(lambda: site.run("apus quotas list").count("connection_creation_rate") == 2, 10, "both are listed", 0.1)
 
 
-@follows("tenants.md", "Quotas")
+@follows("operate/tenants.md", "Quotas")
 def test_quotas(procedure, site):
     site.found()
     assert "bob" in procedure.step(0)
 
 
-@follows("operating.md", "Replication throttling")
+@follows("operate/operating.md", "Replication throttling")
 def test_replication_throttling(procedure, site):
     site.found()
     fill(site)
@@ -344,7 +346,7 @@ def test_replication_throttling(procedure, site):
     assert "follower.replication.throttled.replicas" in site.run("apus topics describe --topic orders")
 
 
-@follows("scaling.md", "Zones")
+@follows("operate/scaling.md", "Zones")
 def test_preferred_zones(procedure, site):
     def leaders():
         [topic] = json.loads(site.run("apus topics describe --topic orders --json"))
@@ -355,7 +357,7 @@ def test_preferred_zones(procedure, site):
     wait_until(lambda: leaders() == {1}, 10, "the broker in zone-b leads", 0.1)
 
 
-@follows("groups.md", "Reset or delete offsets")
+@follows("use/groups.md", "Reset or delete offsets")
 def test_consumer_groups(procedure, site):
     site.found()
     fill(site)
@@ -364,7 +366,7 @@ def test_consumer_groups(procedure, site):
     assert "billing" not in site.run("apus groups list")
 
 
-@follows("repair-node-start.md", "Inspect log files", ["static"])
+@follows("repair/repair-node-start.md", "Inspect log files", ["static"])
 def test_inspecting_log_files(procedure, site):
     site.found()
     site.run("apus topics create --topic orders --partitions 1 --replication-factor 3")

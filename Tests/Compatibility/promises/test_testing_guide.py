@@ -1,4 +1,4 @@
-"""The examples of docs/testing.md, and the Python package of the wheel from its sources. Tests/Packaging installs it."""
+"""The examples of docs/start/testing.md, and the Python package of the wheel from its sources. Tests/Packaging installs it."""
 
 import os
 import pathlib

@@ -1,4 +1,4 @@
-"""Replicas move between the log directories of a broker (KIP-113), and the procedures of docs/disks.md."""
+"""Replicas move between the log directories of a broker (KIP-113), and the procedures of docs/operate/disks.md."""
 
 import json
 import pathlib

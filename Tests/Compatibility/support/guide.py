@@ -1,10 +1,10 @@
-"""The examples of docs/testing.md."""
+"""The examples of docs/start/testing.md."""
 
 import re
 
 from cluster import ROOT
 
-PAGE = (ROOT / "docs" / "testing.md").read_text()
+PAGE = (ROOT / "docs" / "start" / "testing.md").read_text()
 # The examples that are whole files, by the name that introduces them.
 FILES = dict(re.findall(r"Write `([\w.]+)`:\n\n```\w+\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL))
 

@@ -1,4 +1,4 @@
-"""Debian's nginx in front of a management listener, with TLS and the path prefix, as docs/api.md sets it up.
+"""Debian's nginx in front of a management listener, with TLS and the path prefix, as docs/use/api.md sets it up.
 
 With `--proxy`, only the tests with the mark `http` run, and `url_of` and `connection_to` lead through nginx.
 """
@@ -36,7 +36,7 @@ def nginx(folder, upstream):
     NGINX.require()
     port = upstream + PORT_OFFSET
     make_certificate(folder)
-    location = re.search("```nginx\n(.*?)```", (ROOT / "docs/api.md").read_text(), re.DOTALL)[1]
+    location = re.search("```nginx\n(.*?)```", (ROOT / "docs/use/api.md").read_text(), re.DOTALL)[1]
     scratch = "".join(f"{kind}_temp_path {kind}-{port};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     (folder / f"nginx-{port}.conf").write_text(f"""
         daemon off; master_process off; pid nginx-{port}.pid; events {{}}

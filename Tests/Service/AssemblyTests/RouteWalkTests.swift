@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// Calls every route of the OpenAPI description on the resources of `acme`, and expects what docs/routes.md says.
+/// Calls every route of the OpenAPI description on the resources of `acme`, and expects what docs/reference/routes.md says.
 ///
 /// With `APUS_WRITE_ROUTES=1`, it writes the table of that page instead. Review the difference: it shows who gains access.
 struct RouteWalkTests {
@@ -172,7 +172,7 @@ struct RouteWalkTests {
         return "\(target) \(bodies.max { $0.key.count < $1.key.count }?.value ?? "")"
     }
 
-    /// Sets up two accounts as docs/tenants.md does, and gives `acme` one of each resource.
+    /// Sets up two accounts as docs/operate/tenants.md does, and gives `acme` one of each resource.
     private func prepare(_ api: APICluster) throws {
         for user in ["acme", "bob"] {
             try api.allow(
@@ -254,10 +254,12 @@ struct RouteWalkTests {
         return fitting
     }
 
-    @Test("each route serves the callers that docs/routes.md names, refuses the others, and tells a neighbour no name")
+    @Test(
+        "each route serves the callers that docs/reference/routes.md names, refuses the others, and tells a neighbour no name"
+    )
     func walk() throws {
         let rows = Self.rows(try self.fittingCallers())
-        let page = Repository.root.appending(path: "docs/routes.md")
+        let page = Repository.root.appending(path: "docs/reference/routes.md")
         let parts = try String(contentsOf: page, encoding: .utf8).components(separatedBy: Self.tableHead)
         try #require(parts.count == 2)
         if ProcessInfo.processInfo.environment["APUS_WRITE_ROUTES"] == "1" {
@@ -266,7 +268,8 @@ struct RouteWalkTests {
         } else {
             let written: [String] = parts[1].split(separator: "\n").map { String($0) }
             let changes = rows.difference(from: written)
-            #expect(Array(changes) == [], "if these changes of docs/routes.md are right, set APUS_WRITE_ROUTES=1")
+            #expect(
+                Array(changes) == [], "if these changes of docs/reference/routes.md are right, set APUS_WRITE_ROUTES=1")
         }
     }
 }

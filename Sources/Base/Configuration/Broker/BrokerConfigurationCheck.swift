@@ -19,7 +19,7 @@ struct BrokerConfigurationCheck {
             For a new cluster, replace the zookeeper.* configs by process.roles, node.id, controller.listener.names and \
             controller.quorum.bootstrap.servers, and run 'apus storage format'.
             To keep the data, migrate the cluster to KRaft with Kafka 3.9 first, or copy it with MirrorMaker 2; see \
-            docs/migrating.md.
+            docs/start/migrating.md.
             """)
     }
 

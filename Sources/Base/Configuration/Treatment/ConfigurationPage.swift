@@ -1,4 +1,4 @@
-/// Generates `docs/configuration.md` from the declarations.
+/// Generates `docs/reference/configuration.md` from the declarations.
 package enum ConfigurationPage {
     /// The page in Markdown, ending with a newline.
     package static var text: String {
@@ -20,8 +20,8 @@ package enum ConfigurationPage {
         # Configuration
 
         A node reads a `server.properties` file with the configs of Apache Kafka 4.3. The configs that Apus adds begin
-        with `apus.`, or with `confluent.` for schema validation. [Configure a node](operating.md) shows how to check
-        and change configs.
+        with `apus.`, or with `confluent.` for schema validation. [Configure a node](../operate/operating.md) shows
+        how to check and change configs.
 
         The column *Update* says how you can change a config:
 

@@ -6,7 +6,7 @@ enum SettingsCommand {
     static let command = Command(
         CommandDeclaration(
             "settings", "List all configs and whether they are supported.",
-            discussion: "Prints docs/configuration.md.", options: [ClientSession.jsonOption],
+            discussion: "Prints docs/reference/configuration.md.", options: [ClientSession.jsonOption],
             examples: ["apus settings | grep retention"]),
         run: Self.run)
 

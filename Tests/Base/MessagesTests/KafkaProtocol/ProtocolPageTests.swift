@@ -3,11 +3,12 @@ import Messages
 import TestSupport
 import Testing
 
-@Suite("docs/protocol.md")
+@Suite("docs/reference/protocol.md")
 struct ProtocolPageTests {
     @Test("has a row with the known versions of every API")
     func rows() throws {
-        let page = try String(contentsOf: Repository.root.appending(path: "docs/protocol.md"), encoding: .utf8)
+        let page = try String(
+            contentsOf: Repository.root.appending(path: "docs/reference/protocol.md"), encoding: .utf8)
         let rows = page.split(separator: "\n").compactMap { line -> [String]? in
             let cells = line.split(separator: "|", omittingEmptySubsequences: false).dropFirst().dropLast().map {
                 $0.trimmingCharacters(in: .whitespaces)

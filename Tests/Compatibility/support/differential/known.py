@@ -1,4 +1,4 @@
-"""The differences that docs/differences.md lists. Each function recognises one, and has the name of its row."""
+"""The differences that docs/reference/differences.md lists. Each function recognises one, and has the name of its row."""
 
 import collections
 import typing

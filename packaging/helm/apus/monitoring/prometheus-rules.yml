@@ -58,7 +58,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A replica that may lack records has become a leader."
-          remedy: Read the loss report, as docs/repair-no-leader.md describes.
+          remedy: Read the loss report, as docs/repair/repair-no-leader.md describes.
       - alert: ApusVotersBehind
         expr: max(apus_quorum_voters - apus_quorum_voters_in_sync) > 0
         for: 5m

@@ -23,7 +23,7 @@
 {{- end }}
 
 {{- if regexMatch `^v?0\.[123]($|[^0-9])` (toString .Values.image.tag) }}
-{{- fail "this chart needs Apus 0.4.0 or later; raise image.tag, and see docs/upgrading.md if the cluster runs an older release" }}
+{{- fail "this chart needs Apus 0.4.0 or later; raise image.tag, and see docs/start/upgrading.md if the cluster runs an older release" }}
 {{- end }}
 
 {{- /* Without keeper.image, the guard would be that of 0.4.0, which compares no versions. */}}
