@@ -21,6 +21,8 @@ package final class TopicWorkload {
     package static let memberCount = 3
     /// The longest wait for the group or the final reading, in seconds.
     private static let patience = 60
+    /// Much longer than a new leader needs to learn the high watermark.
+    private static let tailPatience = Interval.seconds(10)
 
     /// - Parameters:
     ///   - rate: records per second.
@@ -133,14 +135,15 @@ package final class TopicWorkload {
 
     /// Reads all records from this cluster or its mirror, and checks the history.
     ///
-    /// - Throws: `timedOut`, also if a partition ends before its last acknowledged record, or the reader's error.
+    /// - Throws: `timedOut`, or the reader's error.
     package func check(at configuration: ClientConfiguration) throws(ClientError) -> HistoryVerdict {
         let reader = WorkloadConsumer(
-            cluster: self.makeCluster(configuration), record: self.record, isFinal: true, encoding: self.encoding)
+            cluster: self.makeCluster(configuration), record: self.record, isFinal: true, encoding: self.encoding,
+            tailPatience: Self.tailPatience)
         defer { reader.close() }
         let ended = OneShot<ClientError?>()
         reader.start { ended.give($0) }
-        try self.wait(for: "every acknowledged record to be read back", ended)
+        try self.wait(for: "the records to be read back", ended)
         var options = CheckOptions()
         options.finalReader = reader.process
         return self.record.change { $0.history }.check(options)

@@ -13,20 +13,29 @@ final class WorkloadConsumer: ConsumerHandler, @unchecked Sendable {
     let process: ProcessID
     private let isFinal: Bool
     private let encoding: (any ValueEncoding)?
+    private let tailPatience: Interval?
     private let scratch = CompressionScratch()
     private var consumer: Consumer?
     private var left: Set<TopicPartition>
+    /// The partitions that end before their last acknowledged record, as far as they were read.
+    private var shortEnds: [TopicPartition: Offset] = [:]
     private var lastEnded = Instant(nanoseconds: 0)
     private var whenDone: (@Sendable (ClientError?) -> Void)?
 
-    /// - Parameter encoding: nil for `UniqueValue`.
-    init(cluster: ClusterClient, record: RunRecord, isFinal: Bool, encoding: (any ValueEncoding)? = nil) {
+    /// - Parameters:
+    ///   - encoding: nil for `UniqueValue`.
+    ///   - tailPatience: how long to wait for acknowledged records beyond the end of a partition; nil for no limit.
+    init(
+        cluster: ClusterClient, record: RunRecord, isFinal: Bool, encoding: (any ValueEncoding)? = nil,
+        tailPatience: Interval? = nil
+    ) {
         self.record = record
         self.cluster = cluster
         self.loop = cluster.loop
         self.process = record.newProcess()
         self.isFinal = isFinal
         self.encoding = encoding
+        self.tailPatience = tailPatience
         self.left = Set(record.partitions)
     }
 
@@ -63,6 +72,7 @@ final class WorkloadConsumer: ConsumerHandler, @unchecked Sendable {
 
     func received(_ batch: FetchedBatch) {
         let key = TopicPartition(topic: batch.topic, partition: batch.partition)
+        self.shortEnds[key] = nil
         var reads: [PolledReads.Read] = []
         do throws(RecordError) {
             var records = try RecordIterator(batch.batch, scratch: self.scratch)
@@ -96,13 +106,11 @@ final class WorkloadConsumer: ConsumerHandler, @unchecked Sendable {
         switch event {
         case .began: break
         case .reachedEnd(let end):
-            // A new leader may briefly return a lower high watermark.
             let known = self.record.places[key].flatMap { place in
                 self.record.change { $0.acknowledgedEnds[place] }
             }
-            guard end.rawValue >= known ?? 0 else { return }
-            self.left.remove(key)
-            if self.left.isEmpty { self.done(nil) }
+            guard end.rawValue >= known ?? 0 else { return self.awaitTail(of: key, after: end) }
+            self.finish(key)
         case .truncated(let from, let to):
             // The check detects records that were delivered and are missing now. The consumer continues elsewhere.
             self.append(.seek([key]), outcome: .ok)
@@ -116,6 +124,21 @@ final class WorkloadConsumer: ConsumerHandler, @unchecked Sendable {
             self.fail("\(key): \(error)")
             self.done(error)
         }
+    }
+
+    /// A new leader may briefly return a lower high watermark. If it stays there, the check counts the rest as lost.
+    private func awaitTail(of key: TopicPartition, after end: Offset) {
+        guard let patience = self.tailPatience else { return }
+        self.shortEnds[key] = end
+        _ = self.loop.schedule(after: patience) { [weak self] in
+            guard let self, self.shortEnds[key] == end else { return }
+            self.finish(key)
+        }
+    }
+
+    private func finish(_ key: TopicPartition) {
+        self.left.remove(key)
+        if self.left.isEmpty { self.done(nil) }
     }
 
     private func fail(_ text: String) { self.record.fail("reading \(text)") }

@@ -53,7 +53,7 @@ struct DemoCommand {
         let isResolved = try findings?.showResolution() ?? true
 
         let isGood = try stage.readBack(workload, session)
-        let isGroupGood = try self.judgeGroup(of: workload)
+        let isGroupGood = try self.judgeGroup(of: workload, hasAllRecords: isGood)
         try stage.tellHowToGoOn(topic, cluster)
         if !kills {
             self.terminal.complain("no node was killed, because all records were written before; use more --records")
@@ -61,9 +61,11 @@ struct DemoCommand {
         return kills && isGood && isGroupGood && isResolved ? 0 : 1
     }
 
-    /// Waits until the group has read all records, and prints how it was affected by the failure of its coordinator.
-    private func judgeGroup(of workload: TopicWorkload) throws -> Bool {
-        let (totals, repeated) = try workload.leaveGroup(afterReadingAll: true)
+    /// Prints how the group was affected by the failure of its coordinator.
+    ///
+    /// - Parameter hasAllRecords: whether the topic is complete, so that the group can be awaited at its end.
+    private func judgeGroup(of workload: TopicWorkload, hasAllRecords: Bool) throws -> Bool {
+        let (totals, repeated) = try workload.leaveGroup(afterReadingAll: hasAllRecords)
         self.terminal.line("")
         self.terminal.line("consumer group with \(totals.members) members, while the records were written:")
         self.terminal.line("records skipped        \(totals.skipped)")

@@ -62,8 +62,10 @@ struct MirrorDemoCommand {
         let topic = try stage.createTopic(source)
         let workload = try stage.makeWorkload(topic, source)
         defer { workload.close() }
-        let isExact = try self.move(topic, workload, stage, from: source, to: target)
+        try self.move(topic, workload, stage, from: source, to: target)
         let isGood = try stage.readBack(workload, target)
+        let (totals, repeated) = try workload.leaveGroup(afterReadingAll: isGood)
+        let isExact = totals.skipped == 0 && repeated == 0 && totals.received == workload.recordCount
         let differing = try zip(self.digests(of: topic, source), self.digests(of: topic, target)).count(where: !=)
         self.terminal.line("partitions that differ \(differing) (in any offset, time or value)")
         self.terminal.line("the group has read     \(isExact ? "every record once" : "records twice, or not at all")")
@@ -76,11 +78,11 @@ struct MirrorDemoCommand {
         return isGood && differing == 0 && isExact ? 0 : 1
     }
 
-    /// Returns whether the group has read every record once, on both clusters together.
+    /// Mirrors the topic while it is written, moves the group, and promotes the mirror.
     private func move(
         _ topic: String, _ workload: TopicWorkload, _ stage: DemoStage, from source: ClientSession,
         to target: ClientSession
-    ) throws -> Bool {
+    ) throws {
         try workload.joinGroup(at: source.configuration)
         workload.start()
         stage.follow(workload) { workload.endedCount >= workload.recordCount / 4 }
@@ -106,8 +108,6 @@ struct MirrorDemoCommand {
             throw CommandFailure(MirrorText.promotion(promotion).trimmed)
         }
         self.terminal.line("promoted topic \(topic)")
-        let (totals, repeated) = try workload.leaveGroup(afterReadingAll: true)
-        return totals.skipped == 0 && repeated == 0 && totals.received == workload.recordCount
     }
 
     /// Lets the logs diverge, and makes the old cluster a mirror of the new one.
