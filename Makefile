@@ -129,7 +129,7 @@ soak: setup release
 
 ## make demo     start three nodes on this machine, kill one, and check every record
 demo: program
-	.build/debug/apus demo --records 100000 --rate 10000
+	.build/debug/apus demo
 	@echo
 	@echo "This program is not optimized. 'make release' builds the one for production and benchmarks."
 

@@ -28,8 +28,8 @@ struct DemoStage {
 
     static func options(folder: String) -> [OptionDeclaration] {
         [
-            OptionDeclaration("--records", short: "-n", value: "COUNT", "The number of records; default: 200000."),
-            OptionDeclaration("--rate", value: "COUNT", "Records per second; default: 25000."),
+            OptionDeclaration("--records", short: "-n", value: "COUNT", "The number of records; default: 40000."),
+            OptionDeclaration("--rate", value: "COUNT", "Records per second; default: 5000."),
             OptionDeclaration(
                 "--dir", short: "-d", value: "DIR", completion: .directories,
                 "The directory of the cluster; default: \(DemoFolder.description(folder))."),
@@ -122,10 +122,10 @@ struct DemoStage {
     func makeWorkload(
         _ topic: String, _ session: ClientSession, recordCount: Int? = nil, orders: DemoOrders? = nil
     ) throws -> TopicWorkload {
-        let requested = try self.parsed.integer("--records", least: 1, most: Self.recordCountMax) ?? 200_000
+        let requested = try self.parsed.integer("--records", least: 1, most: Self.recordCountMax) ?? 40_000
         return try TopicWorkload(
             topic: topic, partitionCount: Self.partitionCount, recordCount: recordCount ?? requested,
-            rate: try self.parsed.integer("--rate", least: 1, most: PerfCommand.rateMax) ?? 25_000, encoding: orders,
+            rate: try self.parsed.integer("--rate", least: 1, most: PerfCommand.rateMax) ?? 5000, encoding: orders,
             configuration: session.configuration, runtime: session.runtime)
     }
 
