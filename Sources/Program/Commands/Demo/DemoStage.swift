@@ -54,6 +54,8 @@ struct DemoStage {
         nodeCount: Int, zoneCount: Int? = nil, hasStore: Bool = false, properties: [String] = [],
         part: (name: String, portDistance: Int)? = nil, alwaysStops: Bool = false
     ) throws -> LocalCluster {
+        // Invalid arguments must not leave a cluster behind.
+        _ = try self.load()
         let base = try self.directory()
         let folder = part.map { "\(base)/\($0.name)" } ?? base
         let program = try ClusterCommand.program(self.parsed)
@@ -122,11 +124,16 @@ struct DemoStage {
     func makeWorkload(
         _ topic: String, _ session: ClientSession, recordCount: Int? = nil, orders: DemoOrders? = nil
     ) throws -> TopicWorkload {
-        let requested = try self.parsed.integer("--records", least: 1, most: Self.recordCountMax) ?? 40_000
+        let load = try self.load()
         return try TopicWorkload(
-            topic: topic, partitionCount: Self.partitionCount, recordCount: recordCount ?? requested,
-            rate: try self.parsed.integer("--rate", least: 1, most: PerfCommand.rateMax) ?? 5000, encoding: orders,
+            topic: topic, partitionCount: Self.partitionCount, recordCount: recordCount ?? load.recordCount,
+            rate: load.rate, encoding: orders,
             configuration: session.configuration, runtime: session.runtime)
+    }
+
+    private func load() throws -> (recordCount: Int, rate: Int) {
+        let recordCount = try self.parsed.integer("--records", least: 1, most: Self.recordCountMax) ?? 40_000
+        return (recordCount, try self.parsed.integer("--rate", least: 1, most: PerfCommand.rateMax) ?? 5000)
     }
 
     /// Shows the progress and the `state` of the cluster until the producer has ended, or `isDone`.
