@@ -48,3 +48,15 @@ def test_the_demo_counts_the_records_that_a_topic_lacks_at_its_end(apus, tmp_pat
         finally:
             demo.kill()
     assert demo.returncode == 1 and re.search(r"records lost +[1-9]", out), out
+
+
+@pytest.mark.long
+def test_the_zone_demo_loses_a_zone_and_no_record(apus, tmp_path):
+    port = free_port()
+    out = subprocess.run([apus, "demo-zones", "--records", "3000", "--rate", "500", "--dir", tmp_path, "--port", str(port),
+                          "--stop"], capture_output=True, text=True, timeout=180)
+    assert out.returncode == 0, out.stdout + out.stderr
+    steps = ["all zones are up", "killed ", "every partition is writable again", "restarted ", "every replica is in sync again"]
+    assert re.search(".*".join(f" s  {step}" for step in steps), out.stdout, re.DOTALL), out.stdout
+    assert re.search(r"records acknowledged +3000\nrecords lost +0\n", out.stdout), out.stdout
+    assert not any(is_listening(port + node) for node in range(6))

@@ -37,6 +37,9 @@ final class ClusterSampler: @unchecked Sendable {
         }
     }
 
+    /// Starts requesting metadata only. A request for a coordinator would create the offsets topic.
+    func startWatchingPartitions() { self.loop.execute { self.askMetadata() } }
+
     /// Records samples from now on. The first one is at time zero.
     func begin(at moment: Instant) {
         self.loop.execute {

@@ -93,7 +93,7 @@ package final class TopicWorkload {
     /// Keeps `leaders` and `isInSync` up to date from now on.
     package func watchCluster() {
         self.sampler = ClusterSampler(cluster: self.makeCluster(self.configuration), record: self.record)
-        self.sampler?.start()
+        self.sampler?.startWatchingPartitions()
     }
 
     /// The leader of each partition, or -1. Empty until a broker has responded.

@@ -46,6 +46,7 @@ struct ZoneDemoCommand {
         let isGood = try stage.readBack(workload, session)
         guard let recovery = workload.recovery, let all = recovery.untilAll, let half = recovery.untilHalf else {
             self.terminal.line("writable again         not all partitions")
+            if isGood { self.terminal.complain("too few records were written after the loss; use more --records") }
             return 1
         }
         self.terminal.line(

@@ -64,7 +64,7 @@ struct ZoneDemoSteps {
                 + "\(DemoStage.partitionCount) partitions")
     }
 
-    /// Shows the progress until `isDone`. Returns false if the patience ends first.
+    /// Shows the progress until `isDone`. Returns false if that takes longer than `patience`.
     @discardableResult
     private func wait(until isDone: () -> Bool) -> Bool {
         defer { self.terminal.progress("") }
@@ -81,9 +81,9 @@ struct ZoneDemoSteps {
         return true
     }
 
-    /// Prints `text` and the zones as soon as it is true.
+    /// Waits until `isTrue`, and prints `text` and the zones.
     private func show(_ text: String, when isTrue: () -> Bool) {
-        guard self.wait(until: isTrue) else { return }
+        guard self.wait(until: isTrue) else { return self.tell("gave up waiting until \(text)") }
         self.tell(text)
         for line in self.picture.lines { self.terminal.line("         " + line) }
     }
