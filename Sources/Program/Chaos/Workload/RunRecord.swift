@@ -11,7 +11,7 @@ final class RunRecord: Sendable {
         var acknowledgedBytes = 0
         var latencies: [Double] = []
         var pauses: PauseRecord
-        /// Of a fault that the caller of a `TopicWorkload` has injected.
+        /// The recovery from a fault that the caller of a `TopicWorkload` has injected.
         var recovery: RecoveryWatch?
         var samples: [Sample] = []
         var view: ClusterView?

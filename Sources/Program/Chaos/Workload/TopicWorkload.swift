@@ -18,7 +18,7 @@ package final class TopicWorkload {
     private var members: [WorkloadMember] = []
     private var sampler: ClusterSampler?
 
-    package static let memberCount = 3
+    private static let memberCount = 3
     /// The longest wait for the group or the final reading, in seconds.
     private static let patience = 60
     /// Much longer than a new leader needs to learn the high watermark.
@@ -44,7 +44,7 @@ package final class TopicWorkload {
             count: 1, rate: rate, recordSize: 100, acknowledgement: .all, isIdempotent: true,
             deliveryTimeout: .seconds(120))
         plan.recordCountMax = recordCount
-        // A shorter one makes batches of one or two records, whose requests would occupy a slow machine.
+        // A shorter pause makes batches of one or two records, whose requests would occupy a slow machine.
         plan.pace = .milliseconds(10)
         self.producer = try WorkloadProducer(
             plan, number: 0, places: Array(partitions.indices), isDurable: true, encoding: encoding,
@@ -117,6 +117,7 @@ package final class TopicWorkload {
 
     /// Commits the offsets and stops the members.
     ///
+    /// - Parameter afterReadingAll: whether to wait until the group has read all acknowledged records.
     /// - Returns: what the group has read since the start, and how many records it has read more than once.
     /// - Throws: `timedOut`, or the error that has ended a member.
     package func leaveGroup(afterReadingAll: Bool) throws(ClientError) -> (totals: GroupTotals, repeated: Int) {

@@ -1,10 +1,10 @@
 import Core
 
-/// Another content of records than `UniqueValue`.
+/// A format for the content of records, in place of `UniqueValue`.
 package protocol ValueEncoding: Sendable {
     func bytes(of value: WrittenValue) -> [UInt8]
 
-    /// Nil if `bytes(of:)` gives these bytes for no value.
+    /// Nil if the bytes are not the encoding of a value.
     func value(in bytes: UnsafeRawBufferPointer) -> WrittenValue?
 }
 

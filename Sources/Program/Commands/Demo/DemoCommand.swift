@@ -48,7 +48,7 @@ struct DemoCommand {
         let kills = !workload.hasEnded
         if kills {
             let victim = try self.coordinator(of: workload.group, topic, session)
-            try self.fail(victim, of: cluster, workload, stage, findings)
+            try self.disrupt(victim, of: cluster, workload, stage, findings)
         }
         let isResolved = try findings?.showResolution() ?? true
 
@@ -93,7 +93,7 @@ struct DemoCommand {
     }
 
     /// Kills or freezes a node, brings it back, and waits until all records are written.
-    private func fail(
+    private func disrupt(
         _ victim: (node: Int, partitions: Int), of cluster: LocalCluster, _ workload: TopicWorkload, _ stage: DemoStage,
         _ findings: DemoFindings?
     ) throws {

@@ -38,7 +38,7 @@ extension HistoryVerdict {
     ]
     private static let loss: Set<AnomalyClass> = [.lostWrite, .unseen, .lossAfterUncleanElection]
 
-    /// One value may be missing before what was read, and at the end: it is lost once.
+    /// A missing value can be both a lost write and unseen. It counts once.
     package var lostCount: Int {
         max(self.sum([.lostWrite]), self.sum([.unseen])) + self.sum([.lossAfterUncleanElection])
     }
