@@ -306,7 +306,7 @@ def test_the_groups_command(cluster, apus):
     logs = map(str, (cluster.folder / "0" / "data").glob("__consumer_offsets-*/*.log"))
     dump = subprocess.run([apus, "dump-log", "--json", "--records", *logs], capture_output=True, text=True).stdout
     stored = [entry for entry in map(json.loads, dump.splitlines())
-              if entry["type"] == "groupRecord" and entry["key"]["group"] == group]
+              if entry["type"] == "groupRecord" and entry["key"].get("group") == group]
     assert {entry["record"] for entry in stored} == {"offset", "classicGroup"}
     assert stored[-1]["record"] == "classicGroup" and stored[-1]["value"] is None
 
