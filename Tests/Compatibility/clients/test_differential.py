@@ -1,4 +1,4 @@
-"""Random sequences of requests get the same responses from Kafka and Apus, except as docs/reference/differences.md lists.
+"""Random sequences of requests get the same responses from Kafka and Apus, except as differential/known.py lists.
 
 Skipped where Kafka is absent. DIFFERENTIAL_SEEDS=1..100 runs other seeds. A failure prints the fewest steps that it
 found to cause the difference, and the commands that run the seed and these steps again.
@@ -11,7 +11,7 @@ import re
 import types
 
 import pytest
-from cluster import KAFKA, ROOT
+from cluster import KAFKA
 from differential.comparison import differences, new_run
 from differential.data_path import GENERATORS
 from differential.known import KNOWN, judge
@@ -133,6 +133,6 @@ def test_only_the_start_of_a_partition_that_was_added_is_accepted():
                     is_accepted(None, {}, partition=2), is_accepted(None, {}, error=37), is_accepted(None, {}, validates=True)])
 
 
-def test_the_page_lists_exactly_the_accepted_differences():
-    listed = re.findall(r"^\| `([a-z0-9-]+)` \|", (ROOT / "docs" / "reference" / "differences.md").read_text(), re.MULTILINE)
-    assert sorted(listed) == sorted(row.name for row in KNOWN)
+def test_every_accepted_difference_states_both_behaviours_and_its_reason():
+    explanation = re.compile(r"\n\s+Kafka\s.+\.\s+Apus\s.+\.\s+Reason:\s+\w", re.DOTALL)
+    assert [row.name for row in KNOWN if not explanation.search(row.matches.__doc__ or "")] == []
