@@ -8,6 +8,11 @@ import Metadata
 /// others have given up the partitions. Only partitions that have a state in the share coordinator are assigned.
 ///
 /// Only `apply` changes the state that is in the log.
+///
+/// Unlike in Kafka:
+/// - A failed or overdue initialization is retried in a new epoch, so that a late request cannot reset a state in use.
+/// - A deletion or reset gets COORDINATOR_LOAD_IN_PROGRESS while the topic's state changes, so that neither overtakes
+///   the other.
 struct ShareGroup: Sendable {
     let id: GroupID
     private(set) var epoch: Int32 = 1

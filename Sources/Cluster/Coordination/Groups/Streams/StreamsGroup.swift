@@ -7,6 +7,11 @@ import Messages
 /// Epochs and the states of members are those of `ConsumerGroup`.
 ///
 /// Only `apply` changes what the log contains. The other properties say that they are not stored.
+///
+/// Unlike in Kafka:
+/// - Another topology in the same epoch gets STREAMS_INVALID_TOPOLOGY_EPOCH. The order of joined topics does not count.
+/// - A member with a lower topology epoch gets INVALID_REQUEST if it lacks a topic of the group's topology.
+/// - An endpoint of several threads is listed once, because clients before 4.4 keep only its last entry.
 struct StreamsGroup: ReconcilingGroup, Sendable {
     /// What the target assignment depends on besides the members. A change increments the group epoch.
     struct Basis: Equatable, Sendable {

@@ -14,6 +14,14 @@ package import Core
 ///
 /// Acknowledgements, releases and expiries are stored before they are answered or take effect. They are never undone: a write
 /// that has failed may be stored, so it is repeated. Acquisitions are not stored, and a new leader offers their records again.
+///
+/// Unlike in Kafka:
+/// - The start offset for `latest` is stored before the first delivery, so that a consumer that reconnects skips
+///   nothing.
+/// - Transaction markers and batches that compaction has removed are skipped without locks.
+/// - Records that DeleteRecords has removed from the front of a batch are not delivered.
+/// - A fetch gets at most 10,000 more records than it asks for, however large the batch is.
+/// - After a reset of the offsets, an old session follows once its next acknowledgement has failed.
 package struct SharePartition: Sendable {
     private enum Phase: Equatable, Sendable {
         case loading

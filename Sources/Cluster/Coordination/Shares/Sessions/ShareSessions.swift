@@ -4,6 +4,10 @@ package import Core
 ///
 /// ShareFetch and ShareAcknowledge count one epoch. A session ends with epoch -1, or with the connection that opened it.
 /// On a full broker, an account can take the newest session of the account that has the most.
+///
+/// Unlike in Kafka:
+/// - A request that names a session of another connection gets SHARE_SESSION_NOT_FOUND.
+/// - A session that closes also releases its locks in the partitions that the client has removed from it.
 package struct ShareSessions: Sendable {
     package struct Key: Hashable, Sendable {
         package let group: ExactText

@@ -4,6 +4,9 @@ package import Metadata
 /// The share partitions of one partition of `__share_group_state`: what their leaders must not forget (KIP-932).
 ///
 /// A change is answered when its record is committed, so it survives what a record with `acks=all` survives.
+///
+/// Unlike in Kafka:
+/// - The write of an old session gets FENCED_STATE_EPOCH after its group was deleted and created again.
 package struct ShareCoordinator: CoordinatorMachine {
     /// The broker's settings.
     package struct Policy: Hashable, Sendable {
