@@ -21,6 +21,7 @@ package struct ForeignLog: Sendable {
     /// The group in which Confluent's registry and Karapace elect their writer.
     package static let group = "schema-registry"
 
+    /// An export adds this subject as deleted, so that the other registry does not reuse deleted ids.
     private static let placeholderSubject = Subject(name: "apus-reserved-ids")
 
     package init() {}

@@ -13,6 +13,7 @@ package struct RegistryError: Error, Equatable, Sendable {
         case versionNotDeleted = 40407
         case noConfig = 40408
         case noMode = 40409
+        /// As in Confluent's 8.5. Its 7.6 has the code 409.
         case incompatible = 40901
         case invalidSchema = 42201
         case invalidVersion = 42202

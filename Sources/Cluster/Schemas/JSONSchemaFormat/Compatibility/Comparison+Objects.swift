@@ -13,6 +13,8 @@ extension Comparison {
         try self.compareRest(reader, writer)
     }
 
+    /// Stricter than Confluent's registry, which allows a new `propertyNames`, and a new name in `required` that
+    /// `properties` lacks. Old records can fail both.
     private func compareNames(_ reader: Subschema, _ writer: Subschema) throws(SchemaError) {
         let read = reader.rules.plain.objects
         let written = writer.rules.plain.objects
