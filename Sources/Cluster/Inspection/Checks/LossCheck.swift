@@ -7,6 +7,7 @@ enum LossCheck {
 
     /// Nothing can undo a loss, so its finding ends this long after the last news of it.
     static let minutes: Int64 = 60
+    /// Keeps the finding readable.
     static let consequencesMax = 10
 
     static func observation(in image: MetadataImage, at time: Timestamp, pace: Pace) -> Observation? {

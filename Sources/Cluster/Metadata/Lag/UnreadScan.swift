@@ -25,6 +25,7 @@ package struct UnreadScan: Sendable {
     /// Behind the first records it reads on only where there are transactions, and only so far: each report scans for
     /// all committed offsets, and a large lag need not be exact.
     private static let laterReadsMax = 16
+    /// In a longer backlog, markers and aborted records after the first unread record count as lag.
     private static let laterOffsetsMax: Int64 = 1000
 
     /// - Parameter offset: below the end of `log`.

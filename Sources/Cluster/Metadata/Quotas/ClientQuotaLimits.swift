@@ -38,6 +38,7 @@ package struct QuotaClient: Hashable, Sendable {
             ? self.id : String(decoding: self.id.utf8.prefix(Self.idBytesMax), as: UTF8.self)
     }
 
+    /// Clients choose their ids, and each rate keeps one. Ids that begin with the same bytes share a quota.
     private static let idBytesMax = 512
 }
 

@@ -22,6 +22,7 @@ struct HoleCheck: Sendable {
     /// How many offsets lack a record below the end of each batch that changes that number.
     private var marks: [(end: Offset, missing: Int64)] = []
 
+    /// Limits the memory. The check cannot prove a partition in which more batches have holes.
     private static let marksMax = 1 << 20
 
     init(start: Offset, end: Offset) { (self.start, self.end) = (start, end) }

@@ -7,6 +7,7 @@ package struct Subject: Hashable, Comparable, Sendable, CustomStringConvertible 
     package let name: ExactText
 
     package static let defaultContext = ExactText(".")
+    /// Of a name, which the record of each version repeats.
     package static let bytesMax = 1024
 
     package init(context: ExactText = Self.defaultContext, name: String) {

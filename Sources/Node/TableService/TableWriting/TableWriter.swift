@@ -30,6 +30,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
     private static let reportInterval = Interval.milliseconds(500)
     /// A job takes up to about this much. One always runs.
     private static let memoryBytesPerJob = 150 << 20
+    /// Further tables take turns. A node with little memory runs fewer jobs.
     private static let jobsMax = 4
 
     package init(

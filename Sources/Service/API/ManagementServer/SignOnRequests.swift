@@ -30,6 +30,7 @@ final class SignOnRequests: Sendable {
 
     /// Anyone can make a call, and each becomes a request to the provider.
     private static let callCountMax = 128
+    /// One address must leave room for the others.
     private static let addressCallCountMax = 32
     /// A renewal has up to 64 KiB.
     private static let bodyBytesMax = 66 << 10

@@ -49,6 +49,8 @@ struct SchemaCopy: Sendable {
             let isNew = !Self.has(placed, ours)
             for (scope, config) in log.configs { placed.configure(scope, config.json) }
             // The next id of Apus leaps over imported ones, so two clusters that mirror each other would leap in turns forever.
+            // Registering in both by turns still skips up to two million ids each time, and so passes the limit for
+            // imported ids after about 500 turns.
             for (context, id) in log.highestIDs where isNew || usesTopic { placed.reserve(through: id, in: context) }
             var hasher = Hasher()
             for (key, value) in log.records { hasher.combine([key, value]) }

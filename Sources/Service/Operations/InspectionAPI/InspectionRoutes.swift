@@ -25,6 +25,7 @@ package struct InspectionRoutes: Sendable {
     }
 
     private static let tag = "Inspection"
+    /// Of one response, in equal shares for the accounts. An account's oldest findings are left out.
     private static let resolvedMax = 10_000
 
     /// - Parameter service: nil if inspection is off. The routes then say so.

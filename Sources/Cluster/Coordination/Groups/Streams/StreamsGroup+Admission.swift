@@ -102,6 +102,7 @@ extension StreamsGroup {
 }
 
 extension StreamsGroupHeartbeatRequest {
+    /// The tags are stored with each member.
     private static let tagsMax = 100
     /// Ids are hashed for each task of a member, and all these strings are stored.
     private static let textBytesMax = ConsumerGroup.memberIDBytesMax

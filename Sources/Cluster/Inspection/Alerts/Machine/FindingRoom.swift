@@ -34,6 +34,7 @@ struct FindingRoom {
 
     /// The state of the inspector is in memory, and goes to other brokers in one response.
     static let ruleFindingsMax = 10_000
+    /// The open findings of the checks `group` and `queue`. Further ones wait for room.
     private static let groupCheckMax = 1000
 
     init(

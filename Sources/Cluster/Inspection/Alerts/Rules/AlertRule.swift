@@ -53,6 +53,7 @@ package struct AlertRule: Hashable, Sendable {
 
     /// The name of the check of all rules' findings.
     package static let check = "lag"
+    /// Each change of a finding is queued for every receiver of its rule.
     package static let receiversMax = 8
     package static let durationMax = Interval.seconds(7 * 86_400)
 
@@ -112,6 +113,7 @@ package struct Silence: Hashable, Sendable {
     package var comment = ""
     package var endsAt: Timestamp
 
+    /// A forgotten silence must not mute its alerts for good.
     package static let durationMax = Interval.seconds(31 * 86_400)
 
     package init(

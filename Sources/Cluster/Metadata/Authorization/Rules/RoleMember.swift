@@ -7,6 +7,7 @@ package struct RoleMember: Hashable, Comparable, Sendable, CustomStringConvertib
 
     /// In all roles together, so that one response can list them.
     package static let countMax = 10_000
+    /// With `countMax`, it limits the size of the response that lists all members.
     private static let memberBytesMax = 1024
     private static let roleBytesMax = 249
 

@@ -58,6 +58,7 @@ package struct MirrorTopic: Hashable, Sendable {
     /// The most `starts` and `cuts`. They must fit into the value of a config.
     package static let offsetsMax = 500
     /// The room for `seenStarts` beyond one byte each, which a start of 0 needs. It holds 500 offsets below 2^48.
+    /// Without its start, an empty copy cannot count skipped records, so a finding says that records may be missing.
     private static let seenExtraBytesMax = 3000
 
     package init(link: String, sourceID: TopicID, followsConfigs: Bool, at time: Timestamp) {

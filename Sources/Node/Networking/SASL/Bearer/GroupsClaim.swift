@@ -6,6 +6,7 @@ package struct GroupsClaim: Hashable, Sendable {
 
     /// Each connection keeps its groups, and each forwarded request carries them.
     package static let countMax = 500
+    /// Of all names together. A token with more is refused.
     private static let bytesMax = 64 * 1024
 
     package init(_ path: String) {

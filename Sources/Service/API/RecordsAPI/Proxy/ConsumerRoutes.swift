@@ -22,6 +22,7 @@ struct ConsumerRoutes: Sendable {
 
     private static let path = "/consumers/{group_name}/instances/{instance}"
     private static let partitionsMax = 10_000
+    /// The longest `timeout` of a fetch, in milliseconds.
     private static let waitMax = 60_000
 
     private static let partitions = Input<TopicPartition>.object("ProxyTopicPartition") { o in

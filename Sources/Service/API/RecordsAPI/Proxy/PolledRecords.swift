@@ -21,6 +21,7 @@ package struct PolledRecords: Sendable {
         let value: [UInt8]
     }
 
+    /// A fetch returns once it has this many records.
     private static let countMax = 10_000
 
     /// The maximum overrides the minimum.

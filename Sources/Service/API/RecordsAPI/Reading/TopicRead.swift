@@ -29,6 +29,7 @@ struct TopicRead {
     /// How long the read has waited for turns. The wait counts towards `scanTimeMax`, but not towards `timeout`.
     private var timeInLine = Interval.zero
 
+    /// After this time the page ends, and the caller continues with its cursor.
     static let scanTimeMax = Interval.seconds(2)
     /// A search that has made no progress yet may scan for this long, even if it has used up its time in line.
     private static let scanTimeMin = Interval.milliseconds(100)

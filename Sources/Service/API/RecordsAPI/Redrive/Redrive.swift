@@ -111,6 +111,7 @@ private struct Redrive {
     var sent: Set<JobOrigin> = []
     var settledLetters = SettledLetters()
 
+    /// Limits the memory of `sent`. The second letter of a further job is refused, as in a later redrive.
     private static let sentMax = 100_000
     /// A batch ends with the job that brings it to this size.
     private static let batchBytesMax = 512 << 10

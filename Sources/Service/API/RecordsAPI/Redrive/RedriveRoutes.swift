@@ -19,6 +19,7 @@ final class KeptSearches: Sendable {
     /// The oldest comes first.
     private let entries = Mutex<[Entry]>([])
 
+    /// Each entry can hold many jobs. A request whose entry was dropped searches the dead-letter topic again.
     private static let countMax = 4
     /// Short, because an entry is wrong once the topic is cut or created again.
     private static let lifetime = Interval.seconds(10)

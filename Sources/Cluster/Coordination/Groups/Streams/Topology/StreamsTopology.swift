@@ -54,11 +54,13 @@ extension StreamsTopology.Subtopology {
 // MARK: - Requests
 
 extension StreamsTopology {
+    /// Of a group, and so of each list in a heartbeat. The assignment works on all of them.
     static let tasksMax = 50_000
     /// The target assignment is one batch of the log, of at most 1 MiB.
     static let targetBytesMax = 700 << 10
     /// The most partitions that a group reads. The response with the endpoints lists all of them.
     static let inputPartitionsMax = 500_000
+    /// A topology with more is refused when its first member joins.
     private static let subtopologiesMax = 2000
     /// The topology is one record, which shares a batch of at most 1 MiB with those of the first member.
     private static let bytesMax = 512 << 10
