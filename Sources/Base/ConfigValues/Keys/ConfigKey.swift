@@ -48,7 +48,8 @@ package struct ConfigKey: Hashable, Sendable {
     private func convert(_ text: String) throws(ConfigValueError) -> ConfigValue {
         let trimmed = text.trimmed
         if [.int, .short, .long, .double].contains(self.type), trimmed.utf8.count > Self.numberBytesMax {
-            throw .invalid(text, for: self.name, "Not a number of type \(self.type.name)")
+            let reason = "Not a number of type \(self.type.name), which may have \(Self.numberBytesMax) bytes at most"
+            throw .invalid(text, for: self.name, reason)
         }
         switch self.type {
         case .boolean:

@@ -112,7 +112,7 @@ extension Controller {
             throw ControllerError(.unacceptableCredential, "Invalid salted password length")
         }
         if upsertion.salt.count > Self.saltBytesMax {
-            throw ControllerError(.unacceptableCredential, "Salt is too long")
+            throw ControllerError(.unacceptableCredential, "Salt may have \(Self.saltBytesMax) bytes at most")
         }
     }
 

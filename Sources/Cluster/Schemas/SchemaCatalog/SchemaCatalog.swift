@@ -115,7 +115,10 @@ package final class SchemaCatalog: Sendable {
                 stored.format == .protobuf || referenced.values.reduce(size, +) <= Self.copiesMax
             else {
                 throw SchemaError(
-                    .tooLarge, "with all that it refers to, the schema is too large; refer to fewer or smaller ones")
+                    .tooLarge,
+                    "with all that it refers to, the schema exceeds \(Self.sizeMax >> 20) MiB, or "
+                        + "\(Self.copiesMax >> 20) MiB if each import counts once for each importer; "
+                        + "refer to fewer or smaller schemas")
             }
         }
         return Entry(

@@ -89,7 +89,9 @@ struct SchemaCheck {
                 }
             }
             guard repeatedParses <= Self.repeatedParsesMax else {
-                reasons[index] = "The batch alternates between too many large schemas; send fewer in a batch"
+                reasons[index] =
+                    "The batch alternates between large schemas more than \(Self.repeatedParsesMax) times; "
+                    + "send fewer in a batch"
                 return false
             }
             switch self.judge(name, type, of: field, strategy, validElsewhere: &validElsewhere) {

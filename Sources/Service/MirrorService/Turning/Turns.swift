@@ -99,7 +99,9 @@ package final class Turns: Sendable {
         guard let turn = found, request.file == nil || turn.request.file == nil || request.file == turn.request.file
         else {
             throw MirrorRefusal(
-                .policyViolation, "another failback or reversal is under way; it ends 10 s after its command")
+                .policyViolation,
+                "another failback or reversal is under way, or this broker already runs \(Self.countMax); "
+                    + "each ends 10 s after its command")
         }
         if turn === new {
             let id = self.random.withLock { Int64(bitPattern: $0.next()) }

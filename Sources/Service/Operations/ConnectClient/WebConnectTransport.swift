@@ -78,7 +78,7 @@ package final class WebConnectTransport: ConnectTransport {
             return true
         }
         guard let needsThread else {
-            let reason = "too many requests wait for the workers; try again later"
+            let reason = "\(Self.waitingCountMax) requests already wait for the workers; try again later"
             return completion(.failure(ConnectFailure(reason, mayHaveArrived: false)))
         }
         guard needsThread else { return }

@@ -61,7 +61,7 @@ extension ConsumerGroup {
 
     func checkRoom(for memberID: String, instance: String?, _ configuration: GroupConfiguration) throws(GroupRefusal) {
         guard memberID.utf8.count <= Self.memberIDBytesMax else {
-            throw GroupRefusal(.invalidRequest, "MemberId is too long.")
+            throw GroupRefusal(.invalidRequest, "MemberId may have \(Self.memberIDBytesMax) bytes at most.")
         }
         let hasPlace = self.members[memberID] != nil || instance.flatMap { self.instances[$0] } != nil
         guard self.members.count >= configuration.consumerMemberCountMax, !hasPlace else { return }

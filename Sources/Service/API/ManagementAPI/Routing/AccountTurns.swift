@@ -38,7 +38,7 @@ package final class KeyedTurns<Key: Hashable & Sendable>: Sendable {
         }
         guard isAdmitted else {
             try Task.checkCancellation()
-            throw APIError(status: 429, "too many requests wait for their turn; send fewer at a time")
+            throw APIError(status: 429, "\(Self.waitingMax) requests already wait for their turn; send fewer at a time")
         }
         defer { self.leave(key) }
         try Task.checkCancellation()
