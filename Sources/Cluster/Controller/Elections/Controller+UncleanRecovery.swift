@@ -87,7 +87,7 @@ extension Controller {
     }
 
     /// When to look again if the broker of a replica is starting. Its registration has taken it out of the ELR, although it may
-    /// have the best log.
+    /// have the best log. The election waits for at most five minutes (`ReplicaAnswers.pauseMax`).
     private mutating func pauseForStartingReplicas(of change: PartitionChange, now: Instant) -> Instant? {
         let isStarting = change.before.replicas.compactMap { self.image.brokers[$0] }.contains {
             self.sessions.isStarting($0, now: now)
@@ -302,6 +302,8 @@ extension RecordDraft {
     }
 
     /// Adds a report if the replica that has lost its log, or the end of it, is the only one of the partition.
+    ///
+    /// A partition that was copied into a newly formatted directory gets a report too, because the directory id is new.
     mutating func reportLostLog(of partition: TopicIDPartition, time: Timestamp) {
         guard let topic = self.image.topic(id: partition.topicID), let state = topic[partition.partition],
             state.replicas.count == 1, !self.image.isCloudTopic(topic.name)

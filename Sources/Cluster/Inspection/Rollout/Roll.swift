@@ -10,6 +10,7 @@ package struct Roll: Sendable {
         /// Delete a pod that has no process, unless it has changed.
         case delete(Release.Pod)
         /// Evict the pod with this uid. The disruption budget refuses if another node has stopped in the meantime.
+        /// After two requests to evict the same pod, Kubernetes can hold the budget for two minutes.
         case evict(Release.Pod)
         case waitForUpgrade
         case waitForSecret(String)

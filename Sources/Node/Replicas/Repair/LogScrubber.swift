@@ -10,7 +10,7 @@ import Wire
 /// Finds and repairs the damaged batches of one log directory: the driver of a `ScrubPass` and a `RepairQueue`.
 ///
 /// A repair takes the same batches from another replica and writes them over the damaged ones. The steps are chosen on a
-/// loop, and a thread of the disk performs them.
+/// loop, and a thread of the disk performs them. The object store is not a source for repairs.
 package final class LogScrubber: DiskScrubbing {
     private typealias Pass = ScrubPass<TopicIDPartition>
     /// The replica to ask, and the offset.

@@ -10,6 +10,8 @@ import Wire
 ///
 /// One request is in flight, and it is repeated before the next one is sent, so the order also holds when the controller
 /// changes. The queue has its own connection, so that heartbeats and ISR changes never wait behind clients.
+///
+/// A request may be repeated after its first attempt has worked. A new topic then gets TOPIC_ALREADY_EXISTS.
 package final class ForwardingQueue: NodeComponent {
     enum Failure: Error, CustomStringConvertible {
         case tooManyRequests

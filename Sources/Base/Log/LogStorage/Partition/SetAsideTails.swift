@@ -60,6 +60,7 @@ extension PartitionLog {
 
     /// Makes the following truncation to `offset` keep the records that it removes: copies those of the segment that
     /// will be cut, and lets `retire` rename whole segments. The copy survives a power loss when this returns.
+    /// It needs free space for up to one segment.
     ///
     /// - Parameter offset: nil if all segments will be removed.
     func keepTail(from offset: Offset?, as tail: TailMark) throws(LogError) {
