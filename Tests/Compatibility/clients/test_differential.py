@@ -1,4 +1,4 @@
-"""Random sequences of requests get the same responses from Kafka and Apus, except as differential/known.py lists.
+"""Random sequences of requests get the same responses from Kafka and Apus, except as differential/known lists.
 
 Skipped where Kafka is absent. DIFFERENTIAL_SEEDS=1..100 runs other seeds. A failure prints the fewest steps that it
 found to cause the difference, and the commands that run the seed and these steps again.
