@@ -227,6 +227,7 @@ extension RecordDraft {
 
     /// Does to the partitions what has happened to their brokers since `offset`. A broker that has registered again may have
     /// lost its logs, so it counts as crashed. Those that run come last, so that one of them is the last known leader.
+    /// If all replicas have restarted, none is left in sync, and the recovery elects the longest log of the latest epoch.
     fileprivate mutating func catchUp(
         _ partitions: [TopicIDPartition], with brokers: Set<NodeID>, since offset: Offset, policy: PartitionPolicy
     ) {

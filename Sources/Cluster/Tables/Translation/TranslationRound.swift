@@ -46,7 +46,7 @@ package struct TranslationRound: Sendable {
         case commit
     }
 
-    /// A mirror copies schemas later than records. When one is missing, all records that the log has then wait together.
+    /// A mirror's schema may arrive after its records. When one is missing, all records that the log has then wait together.
     package struct SchemaWait: Sendable {
         let until: Instant
         let ends: [PartitionIndex: Offset]
@@ -71,7 +71,8 @@ package struct TranslationRound: Sendable {
 
     /// Ends a round over records that make no rows, such as aborted ones.
     private static let readBytesMax = 512 << 20
-    /// Twice the longest pause between two copies of a mirror's schemas.
+    /// Twice the longest pause between two copies of a mirror's schemas. After it, the waiting records become rows
+    /// with only their bytes, so that a schema that never comes cannot stop the table.
     private static let schemaWaitTime = Interval.seconds(60)
 
     package init(topic: String, hasRegistry: Bool, schemaWait: SchemaWait?, now: Instant) {

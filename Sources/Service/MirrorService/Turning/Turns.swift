@@ -100,7 +100,7 @@ package final class Turns: Sendable {
         else {
             throw MirrorRefusal(
                 .policyViolation,
-                "another failback or reversal is under way, or this broker already runs \(Self.countMax); "
+                "another failback or reversal is under way, or this broker already runs \(Self.countMax) of them; "
                     + "each ends 10 s after its command")
         }
         if turn === new {

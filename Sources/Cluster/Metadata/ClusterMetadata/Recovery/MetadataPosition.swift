@@ -11,7 +11,8 @@ package struct MetadataPosition: Hashable, Sendable {
     }
 
     package let offset: Offset
-    /// Nil before the first term. Then the offset alone must do.
+    /// Nil before the first term, which begins when all nodes run 0.5.0. Until then only offsets are compared, so older
+    /// metadata passes once it has grown beyond `offset`.
     package var term: Term?
     /// The last recovery plan of the quorum, if any.
     package let plan: String?

@@ -125,7 +125,8 @@ struct QueueJob: Hashable, Sendable {
     /// The compression of its batch. The job may fit its topic only when it is compressed.
     var codec: CompressionCodec
 
-    /// An empty header takes two bytes in a batch, and about `headerOverhead` in memory.
+    /// An empty header takes two bytes in a batch, and about `headerOverhead` in memory. A job with more is not sent,
+    /// and its letter stays listed.
     private static let headersMax = 10_000
     private static let headerOverhead = 200
     /// How far the clock of a job's producer may be ahead of the broker that wrote the letter.
