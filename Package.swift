@@ -9,26 +9,31 @@ let isDebuggable = Context.environment["APUS_DEBUG"] != nil
 
 /// These make a clean build much shorter.
 let shortBuild: [SwiftSetting] = [
-    // Each target is compiled in one piece. With `-num-threads`, the compiler still writes the object file that the package
-    // manager expects for each source file.
-    .unsafeFlags([
-        "-Xfrontend", "-gnone", "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo",
-        "-num-threads", "1", "-Xfrontend", "-enable-single-module-llvm-emission", "-Xfrontend", "-disable-llvm-verify",
-        // The compiler would record what it needs to skip unchanged files, which it cannot do here. The second flag
-        // saves the hash by which a module with unchanged code avoids code generation.
-        "-Xfrontend", "-disable-incremental-imports", "-Xfrontend", "-disable-incremental-llvm-codegen",
-    ]),
+    // Without the optimizer, each variable would get a copy on the stack that only a debugger reads.
+    .unsafeFlags(["-Xfrontend", "-disable-debugger-shadow-copies"]),
+    .unsafeFlags(["-Xfrontend", "-gnone", "-Xfrontend", "-disable-llvm-verify"]),
     .unsafeFlags(
         [
             "-index-ignore-system-modules", "-Xfrontend", "-sil-verify-none",
             // This pass only optimizes, and takes a twentieth of the compiler's time.
             "-Xllvm", "-sil-disable-pass=mandatory-redundant-load-elimination",
         ], .when(configuration: .debug)),
-    // Without the optimizer, each variable would get a copy on the stack that only a debugger reads.
-    .unsafeFlags(["-Xfrontend", "-disable-debugger-shadow-copies"]),
 ]
 
-let settings: [SwiftSetting] =
+/// Compiling a target in one piece takes the least processor time, but uses one core. These modules come last, one after
+/// the other, so the other cores would be idle.
+let compiledInParts: Set = ["API", "Operations", "MirrorService", "Assembly", "Commands"]
+
+/// With `-num-threads`, the compiler still writes the object file that the package manager expects for each source file.
+let onePiece = [
+    "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
+    "-Xfrontend", "-enable-single-module-llvm-emission",
+    // The compiler would record what it needs to skip unchanged files, which it cannot do here. The second flag
+    // saves the hash by which a module with unchanged code avoids code generation.
+    "-Xfrontend", "-disable-incremental-imports", "-Xfrontend", "-disable-incremental-llvm-codegen",
+]
+
+let common: [SwiftSetting] =
     [
         .swiftLanguageMode(.v6),
         .enableUpcomingFeature("ExistentialAny"),
@@ -57,12 +62,13 @@ let moderateOptimization = ["-Osize", "-Xllvm", "-sil-disable-pass=loop-invarian
 /// A debug build optimizes what reads and writes every record, and every field of a message. Assertions remain.
 let optimizedInDebug: Set = isDebuggable ? [] : ["Wire"]
 
-func optimization(of name: String) -> [SwiftSetting] {
+func settings(of name: String) -> [SwiftSetting] {
     // Specializing generic functions for callers in other modules saves 6 % of the processor time of a broker.
     let optimized = ["-cross-module-optimization"] + (hot.contains(name) ? [] : moderateOptimization)
     let flags = cold.contains(name) ? ["-Onone", "-assert-config", "Release"] : optimized
     let debugFlags = optimizedInDebug.contains(name) ? moderateOptimization + ["-assert-config", "Debug"] : []
-    return [
+    return common + [
+        .unsafeFlags(isDebuggable || compiledInParts.contains(name) ? [] : onePiece),
         .unsafeFlags(flags, .when(configuration: .release)), .unsafeFlags(debugFlags, .when(configuration: .debug)),
     ]
 }
@@ -72,17 +78,17 @@ func named(_ dependencies: [String]) -> [Target.Dependency] { dependencies.map {
 func module(_ name: String, _ dependencies: [String] = [], exclude: [String] = []) -> Target {
     .target(
         name: name, dependencies: named(dependencies), exclude: ["README.md"] + exclude,
-        swiftSettings: settings + optimization(of: name))
+        swiftSettings: settings(of: name))
 }
 
 func program(_ name: String, _ dependencies: [String]) -> Target {
-    .executableTarget(name: name, dependencies: named(dependencies), swiftSettings: settings + optimization(of: name))
+    .executableTarget(name: name, dependencies: named(dependencies), swiftSettings: settings(of: name))
 }
 
 func tests(_ module: String, _ others: [String] = [], files: [String] = []) -> Target {
     .testTarget(
         name: "\(module)Tests", dependencies: named([module] + others), resources: files.map { .copy($0) },
-        swiftSettings: settings)
+        swiftSettings: settings(of: "\(module)Tests"))
 }
 
 /// A C library that chaos tests load into other processes with LD_PRELOAD. The linker settings keep it from loading the
