@@ -6,7 +6,7 @@ CDPATH='' cd "$(dirname "$0")/.."
 
 version=0.4.0
 commit=c3b95ee1b7444d5b436fb151ae17ce60765addcf
-# Its manifest lacks `shortBuild` of Package.swift. A newer compiler may have warnings, which it treats as errors.
+# These flags shorten its build. A newer compiler may have warnings, which it treats as errors.
 compiler=(-whole-module-optimization -disable-batch-mode -no-emit-module-separately-wmo -num-threads 1
     -Xfrontend -enable-single-module-llvm-emission -no-warnings-as-errors)
 options=(--product apus --disable-index-store -debug-info-format none)
