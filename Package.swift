@@ -22,7 +22,7 @@ let shortBuild: [SwiftSetting] = [
 
 /// Compiling a target in one piece takes the least processor time, but uses one core. These modules come last, one after
 /// the other, so the other cores would be idle.
-let compiledInParts: Set = ["API", "Operations", "MirrorService", "Assembly", "Commands"]
+let compiledInParts: Set = ["Assembly", "Commands"]
 
 /// With `-num-threads`, the compiler still writes the object file that the package manager expects for each source file.
 let onePiece = [
@@ -212,13 +212,16 @@ let service = room(
         module("Client", ["Coordination", "Networking"]),
         module("Administration", ["Controller", "Schemas", "Client"]),
         module(
-            "API", ["Inspection", "Broker", "Administration", "CConsole"],
+            "API", ["Serving", "Administration", "CConsole"],
             exclude: ["Console/Types", "Console/deno.json", "Console/Site"]),
-        module("Operations", ["ControllerNode", "TableService", "API"], exclude: ["Inspector/Schemas"]),
+        module("RecordsAPI", ["Broker", "API"]),
+        module("AdministrationAPI", ["Inspection", "Broker", "API"]),
+        module("Operations", ["Inspection", "ControllerNode", "TableService", "API"], exclude: ["Inspector/Schemas"]),
         module("MirrorService", ["Mirroring", "Operations"]),
-        module("Assembly", ["MirrorService"]),
+        module("Assembly", ["RecordsAPI", "AdministrationAPI", "MirrorService"]),
         tests("Client", ["Chaos", "TestSupport"]),
         tests("API"),
+        tests("RecordsAPI"),
         tests("Operations", ["Mirroring", "SimulatedStorage"]),
         tests("Assembly", ["TestSupport", "Simulation"]),
     ])

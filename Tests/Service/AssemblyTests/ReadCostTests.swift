@@ -1,5 +1,5 @@
-import API
 import Core
+import RecordsAPI
 import Simulation
 import Testing
 

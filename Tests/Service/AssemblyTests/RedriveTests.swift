@@ -1,7 +1,7 @@
-import API
 import Administration
 import Client
 import Core
+import RecordsAPI
 import Simulation
 import Testing
 

@@ -1,5 +1,6 @@
 import API
 import Administration
+import AdministrationAPI
 import Chaos
 import Client
 import Configuration

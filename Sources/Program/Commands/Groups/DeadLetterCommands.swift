@@ -4,6 +4,7 @@ import Client
 import Configuration
 import Core
 import Metadata
+import RecordsAPI
 import System
 
 /// `apus groups dead-letters` and `apus groups redrive`.

@@ -1,4 +1,5 @@
 import API
+import AdministrationAPI
 import Broker
 import Core
 import Operations

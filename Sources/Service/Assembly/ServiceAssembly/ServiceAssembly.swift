@@ -1,10 +1,12 @@
 import API
+import AdministrationAPI
 import Broker
 package import Configuration
 import Core
 import Inspection
 import MirrorService
 package import Operations
+import RecordsAPI
 import Replicas
 package import Serving
 package import System

@@ -25,6 +25,11 @@ package struct TopicLeaders: Sendable {
         package var error: APIError
         /// Whether the broker may have executed the request.
         package var wasSent: Bool
+
+        package init(error: APIError, wasSent: Bool) {
+            self.error = error
+            self.wasSent = wasSent
+        }
     }
 
     /// How long a request waits for its connection.

@@ -1,10 +1,10 @@
-import API
 import Administration
 import Chaos
 import Client
 import Core
 import Messages
 import Metadata
+import RecordsAPI
 import Wire
 
 /// A job queue with dead letters and delayed retries. It must be the only share group of its cluster.

@@ -1,0 +1,131 @@
+import API
+import Client
+import Core
+import Messages
+import Metadata
+import Wire
+
+/// Writes some records to a topic with `acks=all`.
+struct TopicWrite {
+    private let leaders: TopicLeaders
+    private let records: [NewRecord]
+    private let time: Timestamp
+    private var queues: [ProduceQueue] = []
+    private var outcomes: [ProduceQueue.Outcome]
+
+    /// How long a leader waits for its followers, and how long records wait for a leader.
+    private static let timeout = Interval.seconds(30)
+    private static let stallMax = Interval.seconds(10)
+
+    /// The outcome of each record. A record that is reported as stored is on all in-sync replicas.
+    ///
+    /// - Throws: if the topic was deleted or the client has left.
+    static func write(_ records: [NewRecord], to leaders: TopicLeaders) async throws -> [ProduceQueue.Outcome] {
+        try await leaders.obeyEarlierThrottles()
+        var write = TopicWrite(records, leaders, try leaders.topic())
+        var progressAt = leaders.now
+        while !write.queues.isEmpty {
+            try await write.sendBatches()
+            write.queues.removeAll { $0.waiting.isEmpty }
+            guard !write.queues.isEmpty, write.queues.allSatisfy(\.isStalled) else {
+                progressAt = leaders.now
+                continue
+            }
+            guard leaders.now - progressAt < Self.stallMax else { break }
+            try await leaders.pause(.milliseconds(20))
+        }
+        var outcomes = write.outcomes
+        for var queue in write.queues { queue.giveUp { outcomes[$0] = $1 } }
+        return outcomes
+    }
+
+    private init(_ records: [NewRecord], _ leaders: TopicLeaders, _ topic: TopicImage) {
+        self.leaders = leaders
+        self.records = records
+        self.time = leaders.time
+        let count = topic.partitions.count
+        let missing = APIError(status: 404, code: 40402, "must be below \(count)", field: "partition_id")
+        self.outcomes = Array(repeating: .failure(missing), count: records.count)
+        var places: [PartitionIndex: Int] = [:]
+        var sticky = StickyPartition(topic)
+        for (index, record) in records.enumerated() where count > 0 {
+            let partition =
+                record.partition ?? record.key.map { KeyPartitioner.partition(of: ByteSlice($0.bytes), count: count) }
+                ?? sticky.next(size: record.size)
+            guard topic[partition] != nil else { continue }
+            let place = places[partition] ?? self.queues.count
+            if place == self.queues.count {
+                places[partition] = place
+                self.queues.append(ProduceQueue(partition: partition))
+            }
+            self.queues[place].add(index)
+        }
+    }
+
+    /// Sends the next batch of each partition, and takes the responses.
+    private mutating func sendBatches() async throws {
+        let topic = try self.leaders.topic()
+        let places = Dictionary(grouping: self.queues.indices) { topic[self.queues[$0].partition]?.leader ?? .none }
+        let requests = try places.mapValues { try self.request(for: $0) }
+        var (settled, throttleMs) = ([(index: Int, outcome: ProduceQueue.Outcome)](), Int32(0))
+        for (leader, result) in await self.leaders.send(requests, timeout: Self.timeout + .seconds(5)) {
+            var answers: [PartitionIndex: ProduceResponse.PartitionProduceResponse] = [:]
+            var failure = TopicLeaders.Failure(error: .unavailable("broker \(leader) left it out"), wasSent: true)
+            switch result {
+            case .success(let response):
+                for answer in response.responses.flatMap(\.partitionResponses) { answers[answer.index] = answer }
+                throttleMs = max(throttleMs, response.throttleTimeMs)
+            case .failure(let error): failure = error
+            }
+            for place in places[leader] ?? [] {
+                if let answer = answers[self.queues[place].partition] {
+                    self.queues[place].answered(answer, self.records, now: self.time) { settled.append(($0, $1)) }
+                } else {
+                    self.queues[place].failed(failure) { settled.append(($0, $1)) }
+                }
+            }
+        }
+        for (index, outcome) in settled { self.outcomes[index] = outcome }
+        try await self.leaders.obey(throttleMs: throttleMs)
+    }
+
+    private mutating func request(for places: [Int]) throws(RecordError) -> ProduceRequest {
+        var topic = ProduceRequest.TopicProduceData()
+        (topic.name, topic.topicId) = (self.leaders.name, self.leaders.id)
+        let scratch = CompressionScratch()
+        for place in places {
+            var entry = ProduceRequest.PartitionProduceData()
+            entry.index = self.queues[place].partition
+            entry.records = .bytes(try self.queues[place].nextBatch(self.records, now: self.time, scratch: scratch))
+            topic.partitionData.append(entry)
+        }
+        var request = ProduceRequest()
+        request.acks = -1
+        request.timeoutMs = Int32(Self.timeout.milliseconds)
+        request.topicData = [topic]
+        return request
+    }
+}
+
+/// Fills a batch for one partition with records that have no key, then goes on to the next partition that has a leader.
+private struct StickyPartition {
+    private let topic: TopicImage
+    private var index: Int
+    private var bytesLeft = 0
+
+    init(_ topic: TopicImage) {
+        self.topic = topic
+        self.index = topic.partitions.indices.randomElement() ?? 0
+    }
+
+    mutating func next(size: Int) -> PartitionIndex {
+        if self.bytesLeft < size {
+            let count = self.topic.partitions.count
+            let candidates = (1...count).lazy.map { [index] in (index + $0) % count }
+            self.index = candidates.first { self.topic.partitions[$0].hasLeader } ?? self.index
+            self.bytesLeft = ProduceQueue.batchBytesMax - RecordBatchHeader.size
+        }
+        self.bytesLeft -= size
+        return PartitionIndex(Int32(self.index))
+    }
+}
