@@ -158,11 +158,11 @@ def test_old_claims_do_not_serve_another_cluster_id(release, values):
     invariants.check()
 
 
-@pytest.mark.parametrize("values", [[], ["--reuse-values"]], ids=["defaults", "reused"])
 def await_recorded_version(release):
     release.wait_for(lambda: "version" in release.api.call("GET", "configmaps/kafka-state")["data"], "the keeper records the version")
 
 
+@pytest.mark.parametrize("values", [[], ["--reuse-values"]], ids=["defaults", "reused"])
 def test_a_release_of_the_released_chart_upgrades_in_place(release, released_chart, values):
     invariants = start(release, chart=released_chart)
     before = release.uids()
