@@ -242,10 +242,10 @@ private enum RoundTripCommand {
             throw CommandFailure("\(failed) records were not acknowledged; check the ACLs, and run 'apus inspect'")
         }
         let read = try workload.check(at: session.configuration)
-        guard read.isValid else {
+        if let anomaly = read.anomalies.first {
             throw CommandFailure(
-                "\(read.lostCount) records are lost, \(read.duplicatedCount) repeated and \(read.reorderedCount) out of order"
-            )
+                "\(read.lostCount) records are lost, \(read.duplicatedCount) repeated and \(read.reorderedCount) out of order; "
+                    + "the first anomaly: \(anomaly)")
         }
     }
 }
