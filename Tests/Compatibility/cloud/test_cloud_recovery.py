@@ -310,6 +310,21 @@ def test_a_restore_tells_a_partial_commit_from_the_next_transaction_in_the_same_
             assert (read(new, debit.topic), read(new, credit.topic)) == ([b"debit"], [b"credit"])
 
 
+def test_a_restore_keeps_a_commit_that_was_acknowledged_just_before_the_kill(apus, tmp_path):
+    with new_node(apus, tmp_path, None, "apus.cloud.backup.interval.ms=100", "apus.cloud.linger.ms=500").start() as old:
+        topic = new_topic(old, CLOUD)
+        producer = Producer({"bootstrap.servers": old.address, "log_level": 0, "transactional.id": "last"})
+        producer.init_transactions(30 * PATIENCE)
+        producer.begin_transaction()
+        producer.produce(topic, b"committed")
+        producer.commit_transaction(30 * PATIENCE)
+        old.stop(signal.SIGKILL)
+
+        with StoreNode(apus, tmp_path / "new", old.store, prefix=old.prefix) as new:
+            new.cloud("restore", "--brokers", "0")
+            assert read(new.start(), topic) == [b"committed"]
+
+
 def test_a_commit_ends_although_a_topic_was_created_again_without_its_partition(apus, tmp_path):
     # A commit is refused while one of its topics is in the bin.
     with new_node(apus, tmp_path, None, "apus.bin.ms=0").start() as node:

@@ -12,6 +12,9 @@ package struct TransactionDecision: Hashable, Sendable {
     package var newProducerID: ProducerID?
     /// Whether a topic of the open transaction is in the bin. An undelete aborts its records, so a commit is refused.
     package var hasBinnedTopic = false
+    /// Whether a partition of the open transaction is a cloud partition. A restore has only the store, and aborts a
+    /// transaction without a marker there, so the response to the commit waits for the markers.
+    package var hasCloudPartition = false
 
     package init(
         transactionalID: String, producer: TransactionalProducer, isCommit: Bool, clientVersion: Int16,
@@ -25,9 +28,22 @@ package struct TransactionDecision: Hashable, Sendable {
     }
 }
 
+/// An EndTxn request whose response waits until its commit is complete.
+struct WaitingCommit: Sendable {
+    var call: CallID
+    var deadline: Instant
+}
+
 extension TransactionCoordinator {
+    /// How long the response to a commit waits for the markers. A waiting request delays its connection, and clients give
+    /// up on a request after 30 s by default.
+    private static let commitWaitMax = Interval.seconds(5)
+
     /// Commits or aborts a transaction. The response is sent when the decision is committed in the log, before the
     /// markers are written.
+    ///
+    /// A commit with a cloud partition is acknowledged only when it is complete. After `commitWaitMax` the response is
+    /// CONCURRENT_TRANSACTIONS, as it is for every retry until then.
     package mutating func endTransaction(
         _ call: CallID, _ request: TransactionDecision, _ context: MachineContext
     ) -> Decision {
@@ -40,7 +56,7 @@ extension TransactionCoordinator {
     }
 
     /// EndTxn 0-4.
-    private func endKeepingEpoch(
+    private mutating func endKeepingEpoch(
         _ call: CallID, _ request: TransactionDecision, _ known: Transaction, _ context: MachineContext
     ) -> Decision {
         if known.producerID != request.producer.id { return Self.answer(call, .refused(.invalidProducerIDMapping)) }
@@ -51,7 +67,7 @@ extension TransactionCoordinator {
         case .ongoing:
             if request.isCommit, request.hasBinnedTopic { return Self.answer(call, .refused(.transactionAbortable)) }
             let ended = known.ending(request.isCommit ? .prepareCommit : .prepareAbort, version: 0, at: context.time)
-            return self.decided(call, request.transactionalID, ended, context)
+            return self.decided(call, request, ended, context)
         case .completeCommit where request.isCommit, .completeAbort where !request.isCommit:
             return Self.answer(call, .producer(known.producer))
         case .empty, .completeCommit, .completeAbort:
@@ -64,7 +80,7 @@ extension TransactionCoordinator {
     }
 
     /// EndTxn 5 (KIP-890). A retry is recognized by its epoch, because the epoch increases with each transaction.
-    private func endRaisingEpoch(
+    private mutating func endRaisingEpoch(
         _ call: CallID, _ request: TransactionDecision, _ known: Transaction, _ context: MachineContext
     ) -> Decision {
         if known.isEnding { return Self.answer(call, .refused(.concurrentTransactions)) }
@@ -91,7 +107,7 @@ extension TransactionCoordinator {
         }
         let ended = known.ending(
             request.isCommit ? .prepareCommit : .prepareAbort, version: 2, nextProducerID: next, at: context.time)
-        return self.decided(call, request.transactionalID, ended, context)
+        return self.decided(call, request, ended, context)
     }
 
     /// Returns the producer after a transaction that has already ended. An abort by an earlier release may have left the
@@ -121,13 +137,32 @@ extension TransactionCoordinator {
         return decision
     }
 
-    private func decided(
-        _ call: CallID, _ id: String, _ ended: Transaction, _ context: MachineContext
+    private mutating func decided(
+        _ call: CallID, _ request: TransactionDecision, _ ended: Transaction, _ context: MachineContext
     ) -> Decision {
-        let answer = TransactionAnswer.producer(ended.completed(at: context.time).producer)
-        var decision = Decision(records: [], response: [.answer(call, answer)])
+        let id = request.transactionalID
+        var decision = Decision(records: [], response: [])
+        if request.isCommit, request.hasCloudPartition, !ended.partitions.isEmpty {
+            let deadline = context.now + Self.commitWaitMax
+            self.waitingCommits[id] = WaitingCommit(call: call, deadline: deadline)
+            self.commitDeadlines.insert(id, at: deadline)
+        } else {
+            decision.response.append(.answer(call, .producer(ended.completed(at: context.time).producer)))
+        }
         self.decide(id, ended, into: &decision, context)
         return decision
+    }
+
+    /// Tells the producers whose commits have waited too long to ask again. The commits continue.
+    mutating func answerOverdueCommits(_ context: MachineContext) -> Decision {
+        var effects: [TransactionEffect] = []
+        for _ in 0..<Self.tickMax {
+            guard let due = self.commitDeadlines.popDue(context.now) else { break }
+            guard let waiting = self.waitingCommits[due.id], waiting.deadline == due.deadline else { continue }
+            self.waitingCommits[due.id] = nil
+            effects.append(.answer(waiting.call, .refused(.concurrentTransactions)))
+        }
+        return .immediate(effects)
     }
 }
 

@@ -96,9 +96,14 @@ extension TransactionCoordinator {
         self.retries.insert(id, at: context.now + Interval(nanoseconds: Self.retryInterval.nanoseconds << doublings))
     }
 
-    private func complete(_ id: String, into decision: inout Decision, _ context: MachineContext) {
+    private mutating func complete(_ id: String, into decision: inout Decision, _ context: MachineContext) {
         guard let transaction = self[id], transaction.isEnding else { return }
-        decision.records.append(self.record(id, transaction.completed(at: context.time)))
+        let completed = transaction.completed(at: context.time)
+        decision.records.append(self.record(id, completed))
+        guard let waiting = self.waitingCommits[id] else { return }
+        precondition(completed.state == .completeCommit, "a commit waits for an abort")
+        self.waitingCommits[id] = nil
+        decision.response.append(.answer(waiting.call, .producer(completed.producer)))
     }
 }
 

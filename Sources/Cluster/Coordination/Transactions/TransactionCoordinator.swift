@@ -47,6 +47,10 @@ package struct TransactionCoordinator: CoordinatorMachine {
     var markers: [TransactionalID: MarkerProgress] = [:]
     /// Ids whose markers must be sent again.
     var retries = DeadlineHeap<Instant>()
+    /// At most one request for each id, and only in the state prepareCommit. Volatile.
+    var waitingCommits: [TransactionalID: WaitingCommit] = [:]
+    /// The deadlines of `waitingCommits`. That of an answered request stays until it is due.
+    var commitDeadlines = DeadlineHeap<Instant>()
     /// Ids whose transaction may have timed out. An id may have an outdated, earlier deadline.
     ///
     /// Deadlines use the monotonic clock: if the time of day is set back, or the clock of another broker is slow,
@@ -59,7 +63,7 @@ package struct TransactionCoordinator: CoordinatorMachine {
     private var nextExpirationScan = Instant.distantFuture
 
     /// The maximum number of ids that a tick processes, so that requests are not delayed.
-    private static let tickMax = 500
+    static let tickMax = 500
 
     package init(policy: TransactionPolicy) {
         self.policy = policy
@@ -135,7 +139,9 @@ package struct TransactionCoordinator: CoordinatorMachine {
                 }
                 // Not immediately, although more transactions may have timed out than one tick processes.
                 self.nextAbortScan = context.now + self.policy.abortInterval
-            case .empty, .ongoing, .prepareCommit, .prepareAbort: break
+            // The runtime has answered the request with the error.
+            case .prepareCommit: self.waitingCommits[id] = nil
+            case .empty, .ongoing, .prepareAbort: break
             }
         }
         return []
@@ -145,6 +151,7 @@ package struct TransactionCoordinator: CoordinatorMachine {
 
     package var nextDeadline: Instant {
         var deadline = self.retries.first?.deadline ?? .distantFuture
+        if let first = self.commitDeadlines.first { deadline = min(deadline, first.deadline) }
         if self.timeouts.first != nil { deadline = min(deadline, self.nextAbortScan) }
         if self.expirations.first != nil { deadline = min(deadline, self.nextExpirationScan) }
         return deadline
@@ -152,6 +159,9 @@ package struct TransactionCoordinator: CoordinatorMachine {
 
     package mutating func tick(_ context: MachineContext) -> Decision {
         if let first = self.retries.first, first.deadline <= context.now { return self.retryDue(context) }
+        if let first = self.commitDeadlines.first, first.deadline <= context.now {
+            return self.answerOverdueCommits(context)
+        }
         if self.nextAbortScan <= context.now { return self.abortTimedOut(context) }
         if self.nextExpirationScan <= context.now { return self.removeExpired(context) }
         return .immediate([])

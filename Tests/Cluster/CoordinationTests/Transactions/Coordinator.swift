@@ -9,6 +9,8 @@ struct Coordinator {
     /// The requested markers in order.
     private(set) var markers: [TransactionMarkers] = []
     private(set) var stuck: [ErrorCode] = []
+    /// The responses to the requests of `endInCloud`.
+    private(set) var cloudAnswers: [TransactionAnswer] = []
     var context = MachineContext(
         now: Instant(nanoseconds: 0), time: 1_000_000, appendOffset: 0, leaderEpoch: 1)
     var isLogFull = false
@@ -16,6 +18,8 @@ struct Coordinator {
     private var nextProducerID: ProducerID = 1000
 
     typealias Decision = TransactionCoordinator.Decision
+
+    private static let cloudCall = CallID(rawValue: 9)
 
     init(policy: TransactionPolicy = TransactionPolicy()) {
         self.machine = TransactionCoordinator(policy: policy)
@@ -96,6 +100,14 @@ struct Coordinator {
         }
     }
 
+    /// Ends a transaction that has a cloud partition. The response is added to `cloudAnswers`, now or later.
+    mutating func endInCloud(_ id: String, _ producer: TransactionalProducer, isCommit: Bool = true, version: Int16) {
+        var request = TransactionDecision(
+            transactionalID: id, producer: producer, isCommit: isCommit, clientVersion: version, newProducerID: 2000)
+        request.hasCloudPartition = true
+        _ = self.run { machine, _, context, _ in machine.endTransaction(Self.cloudCall, request, context) }
+    }
+
     /// All markers are answered successfully.
     mutating func answerMarkers(_ outcome: MarkerResult.Outcome = .answered(.noError)) {
         let results = self.takeMarkers().flatMap { markers in
@@ -131,6 +143,7 @@ struct Coordinator {
         var answer: TransactionAnswer?
         for effect in decision.response {
             switch effect {
+            case .answer(Self.cloudCall, let given): self.cloudAnswers.append(given)
             case .answer(_, let given): answer = given
             case .writeMarkers(let markers): self.markers.append(markers)
             case .abortWithNewProducerID(let id):

@@ -280,12 +280,45 @@ struct CloudScenarios {
             try producer.write(to: events)
             try producer.write(to: local)
             let held = s.hold(.put, s.writeAheadLog(of: 1), of: 1)
-            try producer.commit()
+            let commit = producer.beginCommit(at: 3)
             try s.wait(for: held)
             try s.pass(.seconds(1))
             #expect(try s.lastStableOffset(of: local) == 0)
             try s.release(held)
             try s.wait(until: "the marker is committed") { s.replica(of: local, on: 2)?.highWatermark == 2 }
+            #expect(try s.result(of: commit) == .noError)
+        }
+    }
+
+    @Test("A commit is acknowledged only when the store has its marker", arguments: [false, true])
+    func commitAwaitsStore(isModern: Bool) throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            let producer = try s.transactionalProducer(on: [3, 2], isModern: isModern)
+            try producer.write(to: events)
+            let held = s.hold(.put, s.writeAheadLog(of: 1), of: 1)
+            let commit = producer.beginCommit(at: 3)
+            try s.wait(for: held)
+            try s.pass(.seconds(1))
+            #expect(commit.result == nil)
+            try s.release(held)
+            #expect(try s.result(of: commit) == .noError)
+            #expect(s.replica(of: events, on: 1)?.highWatermark == 2)
+        }
+    }
+
+    @Test("Without the store, a commit gets a retriable error, and succeeds later", arguments: [false, true])
+    func commitWithoutStore(isModern: Bool) throws {
+        try Scenario.run(self.cluster) { s in
+            let events = try s.topic("events", on: [1], self.cloud)
+            let producer = try s.transactionalProducer(on: [3, 2], isModern: isModern)
+            try producer.write(to: events)
+            try s.inflict(.storeDown)
+            #expect(try producer.commit(at: 3) == .concurrentTransactions)
+            #expect(try producer.commit(at: 3) == .concurrentTransactions)
+            try s.heal()
+            try producer.commit()
+            #expect(try s.lastStableOffset(of: events) ?? 0 >= 2)
         }
     }
 

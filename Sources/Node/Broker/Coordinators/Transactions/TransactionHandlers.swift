@@ -160,6 +160,8 @@ struct AddOffsetsToTxnHandler: Sendable {
 ///
 /// A commit with a topic in the bin gets TRANSACTION_ABORTABLE in all versions. librdkafka can abort after a code that it does
 /// not know, but not after INVALID_TXN_STATE.
+///
+/// A commit with a cloud partition is acknowledged only after its markers are written.
 struct EndTxnHandler: Sendable {
     let services: CoordinatorServices
     let transactions: TransactionService
@@ -181,6 +183,7 @@ struct EndTxnHandler: Sendable {
                 decision.hasBinnedTopic = known.partitions.contains { partition in
                     image.isBinned(name: partition.topic, usedSince: known.startedAt)
                 }
+                decision.hasCloudPartition = known.partitions.contains { image.isCloudTopic($0.topic) }
             }
             return machine.endTransaction(call, decision, context)
         } reply: { reply in

@@ -54,7 +54,7 @@ package final class ScenarioProducer {
         }
     }
 
-    /// Commits the open transaction. Its markers may be written later.
+    /// Commits the open transaction. Without a cloud partition, its markers may be written later.
     package func commit() throws(Violation) { try self.end(isCommit: true, expecting: .noError) }
 
     /// Asks to end the open transaction until the coordinator responds with `expected`.
@@ -70,10 +70,14 @@ package final class ScenarioProducer {
 
     /// Asks a broker once to commit the open transaction, and returns its response.
     package func commit(at broker: NodeID) throws(Violation) -> ErrorCode {
-        let pending = self.scenario.send(self.ending(isCommit: true), newest: self.isModern ? 5 : 4, to: broker) {
+        try self.scenario.result(of: self.beginCommit(at: broker))
+    }
+
+    /// Asks a broker once to commit the open transaction, without waiting. The producer keeps its epoch.
+    package func beginCommit(at broker: NodeID) -> PendingRequest<ErrorCode> {
+        self.scenario.send(self.ending(isCommit: true), newest: self.isModern ? 5 : 4, to: broker) {
             $0?.errorCode ?? .networkException
         }
-        return try self.scenario.result(of: pending)
     }
 
     private func ending(isCommit: Bool) -> EndTxnRequest {
