@@ -68,8 +68,8 @@ enum CloudRestoreCommand {
             "  \(AdminOutput.counted(summary.offsetCount, "committed offset"))"
                 + (summary.sharePartitionCount == 0
                     ? "" : ", and share groups in \(AdminOutput.counted(summary.sharePartitionCount, "partition"))"),
-            "Consumers get again what they have finished since the backup. Open transactions are aborted, also one whose "
-                + "commit has reached only some of its partitions.",
+            "Consumers get again what they have finished since the backup. Open transactions are aborted, unless a "
+                + "cloud partition has their commit.",
             isDryRun
                 ? "Nothing was changed."
                 : "Formatted node \(configuration.nodeID)."
