@@ -130,6 +130,9 @@ struct AdministrationRouteTests {
                     -> 400 field=principal
                 DELETE acls?resource_type=TOPIC -> 200 data.resource_name=[orders]
                 GET v3/acls -> 200 data.resource_name=[billing]
+                PATCH quotas {"user":"acme","values":{"producer_byte_rate":9e+18}} -> 204
+                PATCH quotas {"user":"acme","values":{"producer_byte_rate":"9000000000000000000"}} -> 204
+                PATCH quotas {"user":"acme","values":{"producer_byte_rate":1e19}} -> 400 message~too large
                 PATCH quotas {"user":"acme","values":{"producer_byte_rate":"1000"}} -> 204
                 PATCH quotas {"defaults":["user"],"values":{"consumer_byte_rate":5}} -> 204
                 PATCH quotas {"defaults":["user"],"user":"acme","values":{}} -> 400 field=user

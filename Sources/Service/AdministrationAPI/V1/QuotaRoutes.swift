@@ -9,9 +9,10 @@ package enum QuotaRoutes {
 
     private static let defaultsSummary = "The parts that stand for all without a quota of their own."
 
-    /// A number, or a whole number as a string.
+    /// A number, or a whole number as a string. The controller limits each key, so every listed quota can be sent back.
     private static let amount: Input<Double> = {
-        let (number, whole) = (Input<Double>.double(0...1e18), Input<Int64>.int64(0...1_000_000_000_000_000_000))
+        let number = Input<Double>.double(0...Double.greatestFiniteMagnitude)
+        let whole = Input<Int64>.int64(0...Int64.max)
         guard case .plain(let first) = number.schema, case .plain(let second) = whole.schema else { return number }
         return Input(schema: .plain(.object(["anyOf": .array([first, second])]))) { reader throws(APIError) in
             let bytes = try reader.raw()
