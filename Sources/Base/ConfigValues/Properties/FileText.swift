@@ -2,7 +2,7 @@ import Core
 
 /// Turns the bytes of a file into text. Files are UTF-8, except for the properties files of Java.
 package enum FileText {
-    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
+    package static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
     /// The text of a file in UTF-8, without byte order marks.
     ///

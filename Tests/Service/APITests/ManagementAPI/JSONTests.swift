@@ -68,7 +68,7 @@ struct JSONTests {
     @Test("concatenated objects are found wherever the pieces end", arguments: 1...8)
     func splits(size: Int) throws {
         let objects = [#"{"a":"}\"{\\"}"#, "{}", #"{"b":{"c":["\\\"}"]}}"#]
-        let bytes = Array(" \(objects[0])\(objects[1])\r\n\(objects[2]) ".utf8)
+        let bytes = Array("\u{FEFF} \(objects[0])\(objects[1])\r\n\u{FEFF}\(objects[2]) ".utf8)
         var (splitter, found) = (JSONSplitter(), [String]())
         for start in stride(from: 0, to: bytes.count, by: size) {
             splitter.append(Array(bytes[start...].prefix(size)))
@@ -76,5 +76,22 @@ struct JSONTests {
         }
         #expect(found == objects)
         #expect(splitter.pendingCount == 0)
+    }
+
+    @Test("a body may begin with a byte order mark, and one in a string stays")
+    func byteOrderMark() throws {
+        let text = try Input<String>.string.value(of: Array("\u{FEFF}\"a\u{FEFF}\"".utf8))
+        #expect(Array(text.utf8) == [0x61, 0xEF, 0xBB, 0xBF])
+    }
+
+    @Test(
+        "the error for a body in UTF-16 names the encoding",
+        arguments: [[0xFF, 0xFE, 0x7B, 0], [0xFE, 0xFF, 0, 0x7B]])
+    func utf16(bytes: [UInt8]) {
+        let expected = APIError.invalid("invalid JSON: it begins as UTF-16; send it as UTF-8")
+        #expect(throws: expected) { try Input<String>.string.value(of: bytes) }
+        var splitter = JSONSplitter()
+        splitter.append(bytes)
+        #expect(throws: expected) { try splitter.next() }
     }
 }

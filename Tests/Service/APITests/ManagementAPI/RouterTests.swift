@@ -117,6 +117,8 @@ struct RouterTests {
             #"200 {"data":["a 订"],"total":2,"offset":1,"limit":100}"#
         ),
         (#"POST /apus/things {"items":[{"n":1}],"extra":null}"#, "201 [1,7]"),
+        (#"POST /apus/things \#u{FEFF}{"items":[{"n":1}]}"#, "201 [1,7]"),
+        (#"POST /apus/stream \#u{FEFF}{"n":1}\#u{FEFF}{"n":2}"#, "200 12<end>"),
         (#"POST /apus/doors/open {"a":[1,2]}"#, "200 11"),
         (#"POST /apus/stream {"n":1} {"n":x}{"m":1}{"n":2}{"n""#, "200 1!!2!<end>"),
         (#"POST /apus/stream {"n":1}]{"n":2}"#, "200 1!<end>"),

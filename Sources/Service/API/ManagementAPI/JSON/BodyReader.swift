@@ -1,9 +1,24 @@
+import ConfigValues
 package import Core
 
 /// Reads the JSON in the body of a request. Its errors name the field.
 package typealias BodyReader = JSONReader<APIError>
 
+extension JSONReader<APIError> {
+    /// Reads a whole body. It may begin with a byte order mark, because `curl -d @FILE` sends a file as it was saved.
+    init(body: [UInt8]) throws(APIError) {
+        if let first = body.first { try APIError.requireUTF8(firstByte: first) }
+        let mark = FileText.byteOrderMark
+        self.init(body.starts(with: mark) ? Array(body.dropFirst(mark.count)) : body)
+    }
+}
+
 extension APIError: JSONFailure {
+    /// Refuses the byte order marks of UTF-16.
+    static func requireUTF8(firstByte: UInt8) throws(APIError) {
+        guard firstByte < 0xFE else { throw .invalid("invalid JSON: it begins as UTF-16; send it as UTF-8") }
+    }
+
     package init(fault: JSONFault) {
         func expected(_ part: String) -> String { "invalid JSON: expected \(part) at byte \(fault.position)" }
         let reason =

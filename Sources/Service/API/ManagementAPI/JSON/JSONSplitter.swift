@@ -1,3 +1,4 @@
+import ConfigValues
 import Core
 
 /// Cuts concatenated JSON objects that arrive in pieces. It only pairs brackets and quotes, and looks at each byte once.
@@ -49,7 +50,7 @@ package struct JSONSplitter: Sendable {
             } else if byte == UInt8(ascii: "{") {
                 self.depth += 1
             } else if self.depth == 0 {
-                guard byte.isJSONSpace else { throw .invalid("invalid JSON: expected an object") }
+                if !byte.isJSONSpace, try !self.skipByteOrderMark() { return nil }
                 self.start = self.position
             } else if byte == UInt8(ascii: "}") {
                 self.depth -= 1
@@ -59,5 +60,16 @@ package struct JSONSplitter: Sendable {
             }
         }
         return nil
+    }
+
+    /// Skips the mark at `start`; each of several concatenated files may have one. Returns false if more bytes are needed.
+    private mutating func skipByteOrderMark() throws(APIError) -> Bool {
+        try APIError.requireUTF8(firstByte: self.bytes[self.start])
+        let mark = FileText.byteOrderMark
+        let found = self.bytes[self.start...].prefix(mark.count)
+        guard mark.starts(with: found) else { throw .invalid("invalid JSON: expected an object") }
+        let isWhole = found.count == mark.count
+        self.position = isWhole ? found.endIndex : self.start
+        return isWhole
     }
 }

@@ -166,8 +166,8 @@ package struct RouteDeclaration: Sendable {
     /// Adds the values of a whole body to the arguments of the URL.
     func arguments(_ ofURL: Arguments, withBody bytes: [UInt8]) throws(APIError) -> Arguments {
         var arguments = ofURL
-        var reader = BodyReader(bytes.isEmpty ? Array("{}".utf8) : bytes)
         do throws(APIError) {
+            var reader = try BodyReader(body: bytes.isEmpty ? Array("{}".utf8) : bytes)
             if let readWhole = self.body?.read {
                 try readWhole(&reader, &arguments)
             } else {

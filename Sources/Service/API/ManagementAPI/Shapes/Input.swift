@@ -31,7 +31,7 @@ package struct Input<Value: Sendable>: Sendable {
 
     /// Reads a whole document.
     package func value(of bytes: [UInt8]) throws(APIError) -> Value {
-        var reader = BodyReader(bytes)
+        var reader = try BodyReader(body: bytes)
         let value = try self.read(&reader)
         try reader.finish()
         return value
