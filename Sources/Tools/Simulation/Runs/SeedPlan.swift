@@ -373,16 +373,31 @@ package struct SeedPlan: Sendable {
             WorkloadTopic(
                 name: "__consumer_offsets", partitionCount: count, replicationFactor: replication, settings: settings,
                 discipline: .idempotent))
-        // A conversion writes all members in one batch.
-        if self.groupProtocol == .consumer { self.makeRoomForGroupBatches() }
+        if !self.groupMembers.isEmpty { self.makeRoomForGroupBatches() }
     }
 
-    /// For groups whose batches exceed 1,000 bytes. Each batch must fit into a segment.
+    /// An upper bound for one batch of a group. The largest is a conversion, which writes all members.
+    private static var groupBatchBytesMax: Int {
+        // A group has at most 4 clients. Each crash leaves a member behind until its session expires, so this allows
+        // for 7 crashes of every client within one session.
+        let members = 4 * 8
+        // A share group reads the most: 3 ordinary topics and those of compaction, retention and transactions.
+        let topics = 6
+        // The three records of a member take about 420 bytes without topics. A topic with the maximum of 8 partitions
+        // adds about 270 to its subscriptions and assignments.
+        return members * (500 + topics * 300)
+    }
+
+    /// Makes the segments of the offsets topic large enough for every batch of a group. They roll by age instead, after
+    /// 100 ms for each 1,000 bytes that were drawn, which is about as often.
     mutating func makeRoomForGroupBatches() {
         let key = "internal.segment.bytes"
-        for (index, topic) in self.compactedTopics.enumerated()
-        where topic.name == InternalTopic.offsets && topic.settings[key] == "1000" {
-            self.compactedTopics[index].settings[key] = "2000"
+        for (index, topic) in self.compactedTopics.enumerated() where topic.name == InternalTopic.offsets {
+            guard let drawn = topic.settings[key].flatMap({ Int($0) }), drawn < Self.groupBatchBytesMax else {
+                continue
+            }
+            self.compactedTopics[index].settings[key] = "\(Self.groupBatchBytesMax)"
+            self.compactedTopics[index].settings["segment.ms"] = "\(drawn / 10)"
         }
     }
 
