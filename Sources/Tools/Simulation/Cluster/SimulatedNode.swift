@@ -198,6 +198,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         let metadataThread = host.makeLoop("metadata")
         metadataThread.allowSleeping()
         platform.onMetadataThread = { work in metadataThread.execute(work) }
+        platform.quorumFlushes = host.makeMetadataPool()
         self.objectStore = self.cluster.store?.objects.connect(client: Int(self.id.rawValue))
         platform.objectStore = self.objectStore
         return platform

@@ -59,7 +59,7 @@ package enum Fault: Hashable, Sendable {
     /// Flushes take longer by a factor, and so does every second job that writes or reads records.
     case slowDisk(NodeID, factor: Int64)
     /// Flushes and jobs do not return until the end, and with `hangWrites` neither do writes and reads of records. A
-    /// disk that has only the metadata log goes on serving the metadata thread.
+    /// disk that has only the metadata log goes on writing and flushing it.
     case hangFlushes(NodeID)
     case hangWrites(NodeID)
     /// Disk operations of one kind fail with EIO.

@@ -47,6 +47,8 @@ package final class World: @unchecked Sendable {
     struct Job {
         let host: SimulatedHost
         let pool: HostPool
+        /// False if its disk is not among those that hang.
+        let mayHang: Bool
         let work: @Sendable () -> Void
     }
 

@@ -38,10 +38,12 @@ final class PoolHost: VirtualHost, @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
     private let host: SimulatedHost
     private let pool: HostPool
+    private let mayHang: Bool
 
-    init(_ host: SimulatedHost, pool: HostPool) {
+    init(_ host: SimulatedHost, pool: HostPool, mayHang: Bool = true) {
         self.host = host
         self.pool = pool
+        self.mayHang = mayHang
     }
 
     var now: Instant { self.host.now }
@@ -49,5 +51,7 @@ final class PoolHost: VirtualHost, @unchecked Sendable {
 
     func wake(_ loop: EventLoop) { self.host.wake(loop) }
     func nextSeed() -> UInt64 { self.host.nextSeed() }
-    func submit(_ work: @escaping @Sendable () -> Void) -> Bool { self.host.submit(work, to: self.pool) }
+    func submit(_ work: @escaping @Sendable () -> Void) -> Bool {
+        self.host.submit(work, to: self.pool, mayHang: self.mayHang)
+    }
 }

@@ -37,7 +37,7 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
     private var waited: Int64 = 0
     /// Whether the current iteration has met a disk that hangs.
     var isStuck = false
-    /// Whether the metadata thread writes to a disk of its own, which does not hang.
+    /// Whether the metadata log is on a disk of its own, which does not hang.
     var hasMetadataDisk = false
 
     /// The minimum and maximum duration of an iteration or job without waits, in nanoseconds.
@@ -94,9 +94,14 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
         return BlockingPool(host: PoolHost(self, pool: pool))
     }
 
-    func submit(_ work: @escaping @Sendable () -> Void, to pool: HostPool) -> Bool {
+    /// The first pool for the flushes of the metadata log, which do not hang if that log has a disk of its own.
+    func makeMetadataPool() -> BlockingPool {
+        BlockingPool(host: PoolHost(self, pool: self.pools[0], mayHang: !self.hasMetadataDisk))
+    }
+
+    func submit(_ work: @escaping @Sendable () -> Void, to pool: HostPool, mayHang: Bool = true) -> Bool {
         guard self.isAlive, !self.isHalted else { return false }
-        let (slot, generation) = self.world.jobs.insert(World.Job(host: self, pool: pool, work: work))
+        let (slot, generation) = self.world.jobs.insert(World.Job(host: self, pool: pool, mayHang: mayHang, work: work))
         let start = self.world.now.nanoseconds + self.draw(Self.wakeUp)
         let delay = pool.diskDelay(on: self.machine, &self.random)
         let end = pool.occupy(from: start, for: self.draw(Self.activity) + delay)
@@ -132,7 +137,7 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
 
     func run(_ job: World.Job, number: UInt32) -> Bool {
         guard self.isAlive, !self.isHalted else { return false }
-        guard !self.isPaused, !job.pool.hangs(on: self.machine) else {
+        guard !self.isPaused, !(job.mayHang && job.pool.hangs(on: self.machine)) else {
             self.deferred.append(job)
             return false
         }
