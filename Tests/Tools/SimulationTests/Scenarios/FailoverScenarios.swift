@@ -345,15 +345,17 @@ struct FailoverScenarios {
 
     @Test("The markers of a transaction do not wait for a silent leader")
     func markers() throws {
-        try Scenario.run(self.split) { s in
+        try Scenario.run(.brokers(4).with(ClusterShape.silenceKey, "1000"), times: scaled(1, thorough: 4)) { s in
             let events = try self.events(s, on: [1, 2, 3])
-            let producer = try s.transactionalProducer(on: [2, 3])
+            // The balancer would add broker 1 to a log with fewer replicas, and the commit would then wait for the fence.
+            let producer = try s.transactionalProducer(on: [2, 3, 4])
             // The first transaction opens the connection on which the next marker gets no response.
             try producer.write(to: events)
             try producer.commit()
             try producer.write(to: events)
             try s.inflict(.pause(1))
             try producer.commit()
+            try #require(s.committedMetadata.partition(events)?.leader == 1, "the marker must go to the silent leader")
             let time = try s.wait(until: "it has its marker") { s.replica(of: events, on: 2)?.highWatermark == 5 }
             #expect(time < .seconds(2))
         }
