@@ -83,11 +83,12 @@ struct QuorumRecoveryScenarios {
             try StoppedNode(self.cluster.node(id).configuration(), fileSystem: self.cluster.node(id).disk)
         }
 
-        func recover(_ ids: [NodeID]) throws -> RecoveryPlan {
+        /// Applies the plan for these nodes, and starts them unless they are `late`.
+        func recover(_ ids: [NodeID], late: [NodeID] = []) throws -> RecoveryPlan {
             let plan = try RecoveryPlan(ids.map { try self.stopped($0).report(now: 0) })
             for id in ids {
                 _ = try self.stopped(id).apply(plan)
-                self.cluster.node(id).start()
+                if !late.contains(id) { self.cluster.node(id).start() }
             }
             return plan
         }
@@ -183,8 +184,12 @@ struct QuorumRecoveryScenarios {
         try site.wait("they have stopped") { site.cluster.running.isEmpty }
         site.stop()
         for node in others { try site.wipe(node.id, keepingPartitions: true) }
-        let plan = try site.recover([behind] + others.map(\.id))
+        let plan = try site.recover([behind] + others.map(\.id), late: others.map(\.id))
         #expect(plan.source.id == behind && plan.unknownLogs.map(\.node) == others.map(\.id))
+        // The outdated leader returns alone. Among several live replicas, the controller would find the best log itself.
+        try site.wait("the outdated leader serves") { site.cluster.node(behind).node?.health.isServing == true }
+        site.world.run(for: .seconds(20))
+        #expect(site.state?.hasLeader == false)
         try site.finish(plan)
         for node in others {
             let files = node.disk.files(under: "/logs/later-0.")
