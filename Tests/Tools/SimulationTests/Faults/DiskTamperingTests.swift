@@ -1,4 +1,5 @@
 import Core
+import SimulatedStorage
 import Simulation
 import TestSupport
 import Testing
@@ -32,6 +33,29 @@ import Testing
         #expect(world.run(atMost: .seconds(60)) { cluster.hasConverged })
         #expect(cluster.node(2).tampering.complaint == nil)
         client.close()
+        cluster.close()
+    }
+
+    @Test("The healing restarts a broker whose log directory failed during its start")
+    func offlineSinceStart() {
+        var shape = ClusterShape.combined(3)
+        for index in shape.nodes.indices { shape.nodes[index].logDirectoryCount = 2 }
+        let world = World(seed: 5)
+        let cluster = SimulatedCluster(shape, in: world)
+        cluster.start()
+        #expect(world.run(atMost: .seconds(30)) { cluster.isWhole })
+        let node = cluster.node(2)
+        node.kill()
+        node.disk.setUnreadable("/logs-2/meta.properties", true)
+        node.start()
+        node.disk.setUnreadable("/logs-2/meta.properties", false)
+        #expect(node.isRunning && node.hasFailedLog)
+        let starts = node.starts
+        let injector = FaultInjector(FaultSchedule(steps: []), cluster: cluster)
+        injector.begin()
+        injector.heal()
+        #expect(world.run(atMost: .seconds(60)) { cluster.isWhole })
+        #expect(node.starts == starts + 1 && !node.hasFailedLog)
         cluster.close()
     }
 
