@@ -36,7 +36,7 @@ rm -f $doc/LICENSE*
 gzip -9n >$doc/changelog.gz <<END
 apus ($version) stable; urgency=medium
 
-  * docs/start/upgrading.md in this directory says what you must know to upgrade.
+  * docs/start/upgrading.md in this directory says how to upgrade.
 
  -- $maintainer  $(date -uR -d "@$SOURCE_DATE_EPOCH")
 END
