@@ -43,7 +43,7 @@ extension LogStore {
     }
 
     /// Whether a log directory has failed, before or after the start.
-    var hasOfflineDirectory: Bool { !self.offlinePaths.isEmpty || !self.failed.withLock { $0.isEmpty } }
+    package var hasOfflineDirectory: Bool { !self.offlinePaths.isEmpty || !self.failed.withLock { $0.isEmpty } }
 
     /// The failed log directories in ascending order.
     package var failedDirectoryIDs: [KafkaUUID] {

@@ -26,10 +26,7 @@ extension Node {
     package var tables: TableService? { self.parts.broker?.tables }
 
     /// Whether a log directory has failed, during or after the start. Thread-safe.
-    package var hasFailedDirectory: Bool {
-        guard let store = self.parts.broker?.store else { return false }
-        return !store.offlinePaths.isEmpty || !store.failedDirectoryIDs.isEmpty
-    }
+    package var hasFailedDirectory: Bool { self.parts.broker?.store.hasOfflineDirectory ?? false }
 
     /// The number of incremental fetch sessions in this broker's cache. Thread-safe.
     package var fetchSessionCount: Int { self.parts.broker?.records.loops.fetchSessions.withLock { $0.count } ?? 0 }
