@@ -13,15 +13,14 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-// Returns 1 if the page at `offset` is in the page cache, 0 if it is not, and -1 if the file system does not tell.
 // Unlike a read with RWF_NOWAIT, this does not start to read the page.
-static int cache_state(int descriptor, int64_t offset) {
+int apus_is_resident(int descriptor, int64_t offset) {
     void *page = mmap(NULL, 1, PROT_READ, MAP_SHARED, descriptor, offset - offset % sysconf(_SC_PAGESIZE));
-    if (page == MAP_FAILED) return -1;
+    if (page == MAP_FAILED) return 1;
     unsigned char state = 0;
     int result = mincore(page, 1, &state);
     munmap(page, 1);
-    return result == 0 ? state & 1 : -1;
+    return result == 0 ? state & 1 : 1;
 }
 
 void apus_bypass_cache(int descriptor) {
@@ -32,20 +31,6 @@ void apus_name_closing_thread(void) {
     prctl(PR_SET_NAME, "file-closer");
 }
 
-int apus_is_resident(int descriptor, int64_t offset) {
-    char byte;
-    struct iovec piece = {.iov_base = &byte, .iov_len = 1};
-    ssize_t result;
-    do {
-        result = preadv2(descriptor, &piece, 1, offset, RWF_NOWAIT);
-    } while (result < 0 && errno == EINTR);
-    if (result >= 0) return 1;
-    if (errno == EAGAIN) return 0;
-    // The file system (overlayfs, FUSE, NFS) or the kernel does not know the flag.
-    struct stat status;
-    return cache_state(descriptor, offset) == 1 || (fstat(descriptor, &status) == 0 && offset >= status.st_size);
-}
-
 // Other threads use the descriptor, so its flags must not change. The file may have been renamed.
 static int open_direct(int descriptor, int mode) {
     char path[32];
@@ -53,20 +38,18 @@ static int open_direct(int descriptor, int mode) {
     return open(path, mode | O_DIRECT | O_CLOEXEC);
 }
 
-size_t apus_write_direct(int descriptor, const void *buffer, size_t count, int64_t offset) {
+size_t apus_write_direct(int descriptor, const struct iovec *pieces, int count, int64_t offset) {
     int direct = open_direct(descriptor, O_WRONLY);
     if (direct < 0) return 0;
-    ssize_t result = pwrite(direct, buffer, count, offset);
+    ssize_t result = pwritev(direct, pieces, count, offset);
     close(direct);
     return result < 0 ? 0 : (size_t)result;
 }
 
-size_t apus_read_direct(int descriptor, void *buffer, size_t count, int64_t offset) {
-    if (count == 0) return 0;
-    if (cache_state(descriptor, offset) != 0 && cache_state(descriptor, offset + (int64_t)count - 1) != 0) return 0;
+size_t apus_read_direct(int descriptor, const struct iovec *pieces, int count, int64_t offset) {
     int direct = open_direct(descriptor, O_RDONLY);
     if (direct < 0) return 0;
-    ssize_t result = pread(direct, buffer, count, offset);
+    ssize_t result = preadv(direct, pieces, count, offset);
     close(direct);
     return result < 0 ? 0 : (size_t)result;
 }

@@ -337,6 +337,8 @@ static inline SSL_CTX *apus_tls_context(int is_server, int version_min, int vers
     SSL_CTX_set_options(
         context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
     SSL_CTX_set_read_ahead(context, 1);
+    // Room for four records, or a megabyte would take a hundred calls. A session has the buffer only while bytes are pending.
+    SSL_CTX_set_default_read_buffer_len(context, 4 * SSL3_RT_MAX_PACKET_SIZE);
     static const unsigned char name[] = "apus";
     if (SSL_CTX_set_min_proto_version(context, version_min) != 1
         || SSL_CTX_set_max_proto_version(context, version_max) != 1

@@ -78,7 +78,6 @@ package final class ReplicaServices: Sendable {
             proposals: ISRProposalSender(
                 controller: controller, localID: configuration.nodeID, brokerEpoch: self.brokerEpoch),
             storageWork: storageWork, damage: self.damage)
-        storageWork.pageCache.configure(self.dynamic.withLock { $0 })
     }
 
     /// What the stamp of this broker has last shown about the object store. Thread-safe.

@@ -13,12 +13,6 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
     package var producersPerPartitionMax: Int
     /// `apus.producers.per.broker.max`
     package var producersPerBrokerMax: Int
-    /// `apus.log.cache.hot.bytes`; like the next two, -1 for a share of the memory.
-    package var hotCacheBytes: Int
-    /// `apus.log.cache.cold.bytes`
-    package var coldCacheBytes: Int
-    /// `apus.log.cache.tail.bytes`
-    package var tailCacheBytes: Int
     /// `cordoned.log.dirs`: entries of `log.dirs` that get no new replicas; `*` means all.
     package var cordonedDirectories: [String]
     /// `leader.replication.throttled.rate` in bytes per second; nil for no limit.
@@ -42,9 +36,6 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
         self.producerExpiration = .milliseconds(Int64(Self.int("producer.id.expiration.ms", layers)))
         self.producersPerPartitionMax = Self.int("apus.producers.per.partition.max", layers)
         self.producersPerBrokerMax = Self.int("apus.producers.per.broker.max", layers)
-        self.hotCacheBytes = Self.int("apus.log.cache.hot.bytes", layers)
-        self.coldCacheBytes = Self.int("apus.log.cache.cold.bytes", layers)
-        self.tailCacheBytes = Self.int("apus.log.cache.tail.bytes", layers)
         self.cordonedDirectories = []
         if case .list(let directories) = Self.value("cordoned.log.dirs", layers) {
             self.cordonedDirectories = directories

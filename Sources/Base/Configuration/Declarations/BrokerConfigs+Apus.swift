@@ -24,19 +24,6 @@ extension BrokerConfigs {
             "apus.table.delete.delay.ms", .long, "3600000", valid: .atLeast(1000), .low,
             "How long a table keeps a replaced snapshot, and then its files. Set it above the time of the longest query."
         ),
-        ConfigKey(
-            "apus.log.cache.hot.bytes", .long, "-1", valid: .atLeast(-1), .medium, update: .clusterWide,
-            "The page cache for records that a follower, a consumer or an upload has yet to read. -1 is a "
-                + "quarter of the memory."
-        ),
-        ConfigKey(
-            "apus.log.cache.cold.bytes", .long, "-1", valid: .atLeast(-1), .low, update: .clusterWide,
-            "The page cache for records that are read from the disk ahead of their readers; -1 is a 128th of the memory."
-        ),
-        ConfigKey(
-            "apus.log.cache.tail.bytes", .long, "-1", valid: .atLeast(-1), .medium, update: .clusterWide,
-            "The page cache for the newest records that no current reader needs; -1 is a 128th of the memory, "
-                + "and up to a quarter while memory is free."),
         // A producer snapshot takes 46 bytes for each producer, and may have 1 GiB.
         ConfigKey(
             "apus.producers.per.partition.max", .int, "1000000", valid: .between(1, 20_000_000), .low,

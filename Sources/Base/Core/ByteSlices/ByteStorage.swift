@@ -10,25 +10,44 @@ public final class ByteStorage: @unchecked Sendable {
     /// The size of the memory in bytes.
     public let capacity: Int
 
-    private static let largePageBytes = 2 << 20
+    private let isRecycled: Bool
+
+    static let largePageBytes = 2 << 20
 
     public init(capacity: Int) {
         precondition(capacity >= 0)
         self.base = .allocate(byteCount: max(capacity, 1), alignment: 16)
         self.capacity = capacity
+        self.isRecycled = false
     }
 
     /// Memory that is about to be written to its end. It gets large pages if it can: faults of small ones cost more than the
     /// copy that fills them.
     public init(toFill capacity: Int) {
         precondition(capacity >= 0)
-        let largeBytes = capacity - capacity % Self.largePageBytes
-        self.base = .allocate(byteCount: max(capacity, 1), alignment: largeBytes > 0 ? Self.largePageBytes : 16)
+        self.base = Self.allocate(toFill: capacity)
         self.capacity = capacity
-        if largeBytes > 0 { _ = madvise(self.base, largeBytes, MADV_HUGEPAGE) }
+        self.isRecycled = false
+    }
+
+    /// One of the `RecycledBlocks`. It has the bytes of its last use.
+    public static func block() -> ByteStorage { ByteStorage(block: RecycledBlocks.take()) }
+
+    private init(block: UnsafeMutableRawPointer) {
+        self.base = block
+        self.capacity = RecycledBlocks.blockBytes
+        self.isRecycled = true
     }
 
     deinit {
-        self.base.deallocate()
+        if self.isRecycled { RecycledBlocks.giveBack(self.base) } else { self.base.deallocate() }
+    }
+
+    static func allocate(toFill capacity: Int) -> UnsafeMutableRawPointer {
+        let largeBytes = capacity - capacity % Self.largePageBytes
+        let base = UnsafeMutableRawPointer.allocate(
+            byteCount: max(capacity, 1), alignment: largeBytes > 0 ? Self.largePageBytes : 16)
+        if largeBytes > 0 { _ = madvise(base, largeBytes, MADV_HUGEPAGE) }
+        return base
     }
 }

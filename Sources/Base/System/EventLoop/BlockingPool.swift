@@ -5,7 +5,7 @@ import Synchronization
 /// The queue has a limit. Work beyond it is rejected, so that the caller notices a stuck disk.
 package final class BlockingPool: Sendable {
     private struct Queue {
-        var work: [@Sendable () -> Void] = []
+        var work: [QueuedWork] = []
         var head = 0
         var isStopping = false
         /// The running threads by their numbers.
@@ -18,11 +18,11 @@ package final class BlockingPool: Sendable {
         var busyCount = 0
         var threadCountMax = 0
 
-        mutating func pop() -> (@Sendable () -> Void)? {
+        mutating func pop() -> QueuedWork? {
             guard self.head < self.work.count else { return nil }
             let next = self.work[self.head]
             // Work may hold the last reference to a file, which must not be closed under the lock.
-            self.work[self.head] = {}
+            self.work[self.head] = QueuedWork {}
             self.head += 1
             if self.head == self.work.count {
                 self.work.removeAll(keepingCapacity: self.head <= 1024)
@@ -130,7 +130,7 @@ package final class BlockingPool: Sendable {
                     return false
                 }
             }
-            queue.work.append(work)
+            queue.work.append(QueuedWork(work))
             return true
         }
         if isAccepted { self.available.signal() }
@@ -167,7 +167,7 @@ package final class BlockingPool: Sendable {
     private func run(_ number: Int) {
         while true {
             self.available.wait()
-            let (work, isStopping) = self.queue.withLock { queue -> ((@Sendable () -> Void)?, Bool) in
+            let (work, isStopping) = self.queue.withLock { queue -> (QueuedWork?, Bool) in
                 guard queue.surplus > 0, let thread = queue.threads.removeValue(forKey: number) else {
                     return (queue.pop(), queue.isStopping)
                 }
@@ -176,7 +176,7 @@ package final class BlockingPool: Sendable {
                 return (nil, true)
             }
             if let work {
-                self.perform(work)
+                self.perform(work.run)
             } else if isStopping {
                 return
             }

@@ -26,11 +26,6 @@ package struct ControlGroups {
         min(sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)), self.current.memoryBytes ?? .max)
     }
 
-    /// The bytes that this process can fill before the host or a group must reclaim memory. Reads files.
-    package static var freeMemory: Int {
-        min(sysconf(Int32(_SC_AVPHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)), self.current.freeBytes ?? .max)
-    }
-
     /// The CPU quota in processors, rounded up; nil if there is none.
     package var processors: Int? {
         self.words(of: "cpu", unified: ["cpu.max"], separate: ["cpu.cfs_quota_us", "cpu.cfs_period_us"]).compactMap {
@@ -45,18 +40,6 @@ package struct ControlGroups {
     package var memoryBytes: Int? {
         self.words(of: "memory", unified: ["memory.max", "memory.high"], separate: ["memory.limit_in_bytes"])
             .joined().compactMap { Int($0) }.filter { $0 > 0 }.min()
-    }
-
-    /// What is left of the limit of memory; nil if there is no limit.
-    package var freeBytes: Int? {
-        let groups = self.words(
-            of: "memory", unified: ["memory.current", "memory.max", "memory.high"],
-            separate: ["memory.usage_in_bytes", "memory.limit_in_bytes"])
-        return groups.compactMap { words -> Int? in
-            let numbers = words.compactMap { Int($0) }.filter { $0 >= 0 }
-            guard let used = numbers.first, let limit = numbers.dropFirst().min() else { return nil }
-            return max(0, limit - used)
-        }.min()
     }
 
     /// The words in some files of a controller, for each group.

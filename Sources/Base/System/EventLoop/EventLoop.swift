@@ -18,7 +18,7 @@ package final class EventLoop: Sendable {
     package typealias Work = @Sendable () -> Void
 
     private struct Inbox {
-        var work: [Work] = []
+        var work: [QueuedWork] = []
         /// Virtual sources that may be ready.
         var signals: [Registration] = []
         /// The loop sleeps or is about to. Threads that add work must signal it.
@@ -27,19 +27,24 @@ package final class EventLoop: Sendable {
         var hasEnded = false
     }
 
+    /// Like a `QueuedWork`, but it stays on the loop.
+    struct TimerAction {
+        let run: () -> Void
+    }
+
     /// State that only the loop's thread accesses.
     final class Confined {
         var now: Instant
         var registrations = RegistrationTable()
         /// The sources of a virtual loop.
         var watches = VirtualWatches()
-        var timers = TimerHeap<() -> Void>()
-        var work: [Work] = []
+        var timers = TimerHeap<TimerAction>()
+        var work: [QueuedWork] = []
         /// What an iteration has left of its work for the next one.
-        var postponed: ArraySlice<Work> = []
+        var postponed: ArraySlice<QueuedWork> = []
         var iterationEndHandlers: [any IterationEndHandler] = []
         /// Empty arrays, kept for their capacity, so that an iteration allocates nothing.
-        var spareWork: [Work] = []
+        var spareWork: [QueuedWork] = []
         var spareHandlers: [any IterationEndHandler] = []
         /// The virtual loop was stopped and runs nothing more.
         var hasHalted = false
@@ -163,13 +168,13 @@ package final class EventLoop: Sendable {
     package func execute(_ work: @escaping Work) -> Bool {
         if self.isInEventLoop {
             guard !self.confined.hasHalted else { return false }
-            self.confined.work.append(work)
+            self.confined.work.append(QueuedWork(work))
             return true
         }
         enum Outcome { case refused, queued, queuedAsleep }
         let outcome = self.inbox.withLock { inbox -> Outcome in
             if inbox.hasEnded { return .refused }
-            inbox.work.append(work)
+            inbox.work.append(QueuedWork(work))
             guard inbox.isWakeNeeded else { return .queued }
             inbox.isWakeNeeded = false
             return .queuedAsleep
@@ -238,7 +243,7 @@ extension EventLoop {
     /// iteration.
     private func runTimers() {
         let count = self.confined.timers.insertionCount
-        while let action = self.confined.timers.popDue(self.confined.now, insertedUpTo: count) { action() }
+        while let action = self.confined.timers.popDue(self.confined.now, insertedUpTo: count) { action.run() }
     }
 
     /// The maximum time to sleep in nanoseconds; -1 for no limit, 0 if there is work.
@@ -264,7 +269,7 @@ extension EventLoop {
     /// Runs the work that is queued when it begins, up to the limit of an iteration. Returns whether the loop must end.
     private func runWork() -> Bool {
         let confined = self.confined
-        var queued: [Work] = []
+        var queued: [QueuedWork] = []
         swap(&queued, &confined.spareWork)
         let isStopping = self.inbox.withLock { inbox in
             inbox.isWakeNeeded = false
@@ -272,7 +277,7 @@ extension EventLoop {
             return inbox.isStopRequested
         }
         if !confined.postponed.isEmpty {
-            var batch: ArraySlice<Work> = []
+            var batch: ArraySlice<QueuedWork> = []
             swap(&batch, &confined.postponed)
             batch += queued
             self.run(batch)
@@ -294,10 +299,10 @@ extension EventLoop {
         if !array.isEmpty { array.removeAll(keepingCapacity: array.count <= Self.workPerIterationMax) }
     }
 
-    private func run(_ batch: ArraySlice<Work>) {
+    private func run(_ batch: ArraySlice<QueuedWork>) {
         for work in batch.prefix(Self.workPerIterationMax) {
             if self.confined.hasHalted { return }
-            work()
+            work.run()
         }
         guard batch.count > Self.workPerIterationMax, !self.confined.hasHalted else { return }
         self.confined.postponed = batch.dropFirst(Self.workPerIterationMax)
@@ -404,7 +409,7 @@ extension EventLoop {
     /// Runs `action` on the loop at `deadline` or shortly after. Only on the loop.
     package func schedule(at deadline: Instant, _ action: @escaping () -> Void) -> TimerID {
         self.assertInEventLoop()
-        return self.confined.timers.insert(action, at: deadline)
+        return self.confined.timers.insert(TimerAction(run: action), at: deadline)
     }
 
     /// Runs `action` on the loop after `interval`. Only on the loop.

@@ -12,7 +12,7 @@ public final class FileChanges: Sendable {
     public typealias Work = @Sendable () throws(FileSystemError) -> Void
 
     private enum Change {
-        case write(ByteSlice, to: FileSlot, position: Int)
+        case write(ByteSlice, to: FileSlot, position: Int, isCached: Bool)
         case other(Work)
     }
 
@@ -22,13 +22,25 @@ public final class FileChanges: Sendable {
         var failure: FileSystemError?
     }
 
+    /// The memory of the thread that performs changes, which the next one uses again.
+    private struct Scratch: @unchecked Sendable {
+        // Unchecked: `gathered` has addresses only while `performing` is held.
+        var changes: [Change] = []
+        var gathered = GatheredBytes()
+    }
+
+    /// A direct write costs more than it saves up to this size, which is twice that of the largest entry of a journal.
+    private static let cachedBytesMax = 256 << 10
+    /// The memory for more changes is not kept, because a broker may have many thousand logs.
+    private static let keptCountMax = 4
+
     /// Performs each change when it is added, for files whose owner may sleep.
     public static let immediate = FileChanges(isDeferred: false)
 
     public let isDeferred: Bool
     private let queue = Mutex(Queue())
     /// Held while changes are performed.
-    private let performing = Mutex(())
+    private let performing = Mutex(Scratch())
     /// The thread that holds `performing`, or 0.
     private let performer = Atomic<UInt>(0)
     private let performedCount = Atomic(0)
@@ -63,7 +75,11 @@ public final class FileChanges: Sendable {
     }
 
     /// Adds a write to an existing file. Adjoining writes share a system call.
-    public func write(_ pieces: [ByteSlice], to slot: FileSlot, at position: Int) throws(FileSystemError) {
+    ///
+    /// - Parameter isCached: false lets a deferred write bypass the page cache, if it is large together with its neighbours.
+    public func write(
+        _ pieces: SmallArray<ByteSlice>, to slot: FileSlot, at position: Int, isCached: Bool = true
+    ) throws(FileSystemError) {
         guard self.isDeferred else {
             var gathered = GatheredBytes()
             for piece in pieces { gathered.append(piece) }
@@ -71,21 +87,11 @@ public final class FileChanges: Sendable {
             return try slot.file().write(gathered, at: Int64(position))
         }
         self.enqueue(for: CollectionOfOne(slot)) { changes in
-            if changes.isEmpty { changes.reserveCapacity(pieces.count) }
             var end = position
             for piece in pieces {
-                changes.append(.write(piece, to: slot, position: end))
+                changes.append(.write(piece, to: slot, position: end, isCached: isCached))
                 end += piece.count
             }
-        }
-    }
-
-    /// Adds a write to an existing file that avoids the page cache.
-    public func writeUncached(_ bytes: ByteSlice, to slot: FileSlot, at position: Int) throws(FileSystemError) {
-        try self.add(to: [slot]) { () throws(FileSystemError) in
-            defer { withExtendedLifetime(bytes) {} }
-            try slot.file().writeUncached(
-                UnsafeRawBufferPointer(start: bytes.pointer, count: bytes.count), at: Int64(position))
         }
     }
 
@@ -109,41 +115,45 @@ public final class FileChanges: Sendable {
         guard !self.hasPerformed(number), self.performer.load(ordering: .relaxed) != thread else { return }
         // To wait for the file calls of another thread stalls a loop too.
         FileCalls.check()
-        try self.performing.withLock { _ throws(FileSystemError) in
+        try self.performing.withLock { scratch throws(FileSystemError) in
             guard !self.hasPerformed(number) else { return }
             self.performer.store(thread, ordering: .relaxed)
             defer { self.performer.store(0, ordering: .relaxed) }
-            let taken = self.queue.withLock { queue in
-                defer { queue.changes = [] }
-                return queue
+            let (addedCount, failure) = self.queue.withLock { queue in
+                swap(&queue.changes, &scratch.changes)
+                return (queue.addedCount, queue.failure)
             }
-            if let failure = taken.failure { throw failure }
+            defer { scratch.changes.removeAll(keepingCapacity: scratch.changes.count <= Self.keptCountMax) }
+            if let failure { throw failure }
             do throws(FileSystemError) {
-                try Self.perform(taken.changes)
+                try Self.perform(scratch.changes, gathered: &scratch.gathered)
             } catch {
                 self.queue.withLock { ($0.failure, $0.changes) = (error, []) }
                 throw error
             }
-            self.performedCount.store(taken.addedCount, ordering: .releasing)
+            self.performedCount.store(addedCount, ordering: .releasing)
         }
     }
 
-    private static func perform(_ changes: [Change]) throws(FileSystemError) {
+    private static func perform(_ changes: [Change], gathered: inout GatheredBytes) throws(FileSystemError) {
         defer { withExtendedLifetime(changes) {} }
         var rest = changes[...]
-        var gathered = GatheredBytes()
         while let change = rest.popFirst() {
             switch change {
             case .other(let work):
                 try work()
-            case .write(let bytes, let slot, let start):
+            case .write(let bytes, let slot, let start, let isCached):
                 gathered.removeAll()
                 gathered.append(bytes)
-                while case .write(let next, let other, start + gathered.count)? = rest.first, other === slot {
+                while case .write(let next, let other, start + gathered.count, isCached)? = rest.first, other === slot {
                     gathered.append(next)
                     rest.removeFirst()
                 }
-                try slot.file().write(gathered, at: Int64(start))
+                if isCached || gathered.count <= Self.cachedBytesMax {
+                    try slot.file().write(gathered, at: Int64(start))
+                } else {
+                    try slot.file().writeUncached(gathered, at: Int64(start))
+                }
             }
         }
     }

@@ -26,12 +26,9 @@ open class OpenFile: @unchecked Sendable {
     /// The alignment that direct reads need on all common disks.
     public static let blockBytes = 4096
 
-    /// Like `read`, but avoids loading bytes into the page cache if `offset` and the address of `buffer` are multiples of
-    /// `blockBytes`.
-    open func readUncached(into buffer: UnsafeMutableRawBufferPointer, at offset: Int64) throws(FileSystemError) -> Int
-    {
-        try self.read(into: buffer, at: offset)
-    }
+    /// Fills `room` directly from the disk, if the file system can do that. `offset`, and the addresses and sizes of the pieces,
+    /// must be multiples of `blockBytes`. Returns the number of bytes; the caller gets the rest from `read`.
+    open func readDirectly(into room: borrowing GatheredBytes, at offset: Int64) -> Int { 0 }
 
     /// Writes `bytes` at `offset` and extends the file if needed.
     ///
@@ -41,8 +38,9 @@ open class OpenFile: @unchecked Sendable {
         preconditionFailure("abstract")
     }
 
-    /// Like `write`, but keeps the whole blocks among the bytes out of the page cache, and waits for the disk to take them.
-    open func writeUncached(_ bytes: UnsafeRawBufferPointer, at offset: Int64) throws(FileSystemError) {
+    /// Like `write`, but keeps whole blocks out of the page cache if they are aligned in memory as in the file, and waits for the
+    /// disk to take them.
+    open func writeUncached(_ bytes: borrowing GatheredBytes, at offset: Int64) throws(FileSystemError) {
         try self.write(bytes, at: offset)
     }
 
@@ -88,7 +86,7 @@ open class OpenFile: @unchecked Sendable {
     /// See `RegionFile.forEachSlice`.
     open func forEachSlice(at offset: Int64, count: Int, _ body: (ByteSlice) -> Void) {}
 
-    /// Whether the data at `offset` is in the page cache. Returns false if the file system does not tell.
+    /// Whether the data at `offset` is in the page cache. Returns true if the file system does not tell.
     open func isResident(at offset: Int64) -> Bool { true }
 
     /// Reads `count` bytes at `offset` into the page cache, and blocks until they are there. Ignores errors.
@@ -100,6 +98,22 @@ open class OpenFile: @unchecked Sendable {
 }
 
 extension OpenFile {
+    /// Whether `count` bytes at `offset` are likely to be in the page cache. The ends of a direct write always are.
+    public func isCached(at offset: Int64, count: Int) -> Bool { self.isResident(at: offset + Int64(count / 2)) }
+
+    /// Like `read`, but avoids loading bytes into the page cache if `offset` and the address of `buffer` are multiples of
+    /// `blockBytes`.
+    public func readUncached(
+        into buffer: UnsafeMutableRawBufferPointer, at offset: Int64
+    ) throws(FileSystemError) -> Int {
+        var room = GatheredBytes()
+        room.append(UnsafeRawBufferPointer(rebasing: buffer[..<(buffer.count & -Self.blockBytes)]))
+        let isDirect = room.count > 0 && !self.isCached(at: offset, count: room.count)
+        let done = isDirect ? self.readDirectly(into: room, at: offset) : 0
+        let rest = UnsafeMutableRawBufferPointer(rebasing: buffer[done...])
+        return try done + self.read(into: rest, at: offset + Int64(done))
+    }
+
     /// Writes one piece. See `write(_:at:)` for its durability.
     public func write(_ bytes: UnsafeRawBufferPointer, at offset: Int64) throws(FileSystemError) {
         var gathered = GatheredBytes()

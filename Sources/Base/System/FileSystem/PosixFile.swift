@@ -12,9 +12,6 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     /// The system's limit for one call (`IOV_MAX`).
     private static let piecesMax = 1024
 
-    /// Below the size from which `malloc` maps new pages for each call.
-    private static let directBytesMax = 250 * OpenFile.blockBytes
-
     deinit { FileCloser.close(self.descriptor) }
 
     private func failure(_ operation: FileSystemError.Operation) -> FileSystemError {
@@ -39,14 +36,9 @@ final class PosixFile: OpenFile, @unchecked Sendable {
         return done
     }
 
-    override func readUncached(
-        into buffer: UnsafeMutableRawBufferPointer, at offset: Int64
-    ) throws(FileSystemError) -> Int {
+    override func readDirectly(into room: borrowing GatheredBytes, at offset: Int64) -> Int {
         FileCalls.check()
-        let blocks = buffer.count - buffer.count % Self.blockBytes
-        let done = apus_read_direct(self.descriptor, buffer.baseAddress, blocks, offset)
-        let rest = UnsafeMutableRawBufferPointer(rebasing: buffer[done...])
-        return try done + self.read(into: rest, at: offset + Int64(done))
+        return apus_read_direct(self.descriptor, room.pieces, Int32(min(room.pieces.count, Self.piecesMax)), offset)
     }
 
     override func write(_ bytes: borrowing GatheredBytes, at offset: Int64) throws(FileSystemError) {
@@ -83,18 +75,14 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     }
 
     // The first and the last block are shared with other writes, so they go through the page cache.
-    override func writeUncached(_ bytes: UnsafeRawBufferPointer, at offset: Int64) throws(FileSystemError) {
-        var done = min(bytes.count, -Int(offset) & (Self.blockBytes - 1))
-        try self.write(UnsafeRawBufferPointer(rebasing: bytes[..<done]), at: offset)
-        let aligned = UnsafeMutableRawPointer.allocate(byteCount: Self.directBytesMax, alignment: Self.blockBytes)
-        defer { aligned.deallocate() }
-        while let start = bytes.baseAddress, bytes.count - done >= Self.blockBytes {
-            let count = min(Self.directBytesMax, (bytes.count - done) & -Self.blockBytes)
-            aligned.copyMemory(from: start + done, byteCount: count)
-            guard apus_write_direct(self.descriptor, aligned, count, offset + Int64(done)) == count else { break }
-            done += count
-        }
-        try self.write(UnsafeRawBufferPointer(rebasing: bytes[done...]), at: offset + Int64(done))
+    override func writeUncached(_ bytes: borrowing GatheredBytes, at offset: Int64) throws(FileSystemError) {
+        let aligned = bytes.alignedPositions(at: Int(offset))
+        try self.write(bytes[0..<aligned.lowerBound], at: offset)
+        let pieces = bytes[aligned].pieces
+        let count = Int32(min(pieces.count, Self.piecesMax))
+        let done =
+            aligned.lowerBound + apus_write_direct(self.descriptor, pieces, count, offset + Int64(aligned.lowerBound))
+        try self.write(bytes[done..<bytes.count], at: offset + Int64(done))
     }
 
     override func truncate(to size: Int64) throws(FileSystemError) {

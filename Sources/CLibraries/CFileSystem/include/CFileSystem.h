@@ -4,9 +4,9 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
+#include <sys/uio.h>
 
-/// Returns 1 if a read at `offset` does not wait for the disk, because the byte is in the page cache or beyond the end of
-/// the file. Returns 0 otherwise, also if the file system does not tell.
+/// Returns 0 if the byte at `offset` is known not to be in the page cache, and otherwise 1. Reads nothing.
 int apus_is_resident(int descriptor, int64_t offset);
 
 /// Turns O_DIRECT on, unless the file system refuses it.
@@ -15,16 +15,16 @@ void apus_bypass_cache(int descriptor);
 /// Names the calling thread, which would otherwise have the name of its creator.
 void apus_name_closing_thread(void);
 
-/// Reads `count` bytes at `offset` directly from the disk, unless they are in the page cache. The address of `buffer`,
-/// `count` and `offset` must be multiples of the disk's block size.
+/// Reads `count` pieces at `offset` directly from the disk. Their addresses and sizes, and `offset`, must be multiples of
+/// the disk's block size.
 ///
-/// Returns the number of bytes. After errors it is 0, as for cached bytes: the caller reads the rest in the usual way.
-size_t apus_read_direct(int descriptor, void *buffer, size_t count, int64_t offset);
+/// Returns the number of bytes. After errors it is 0: the caller reads the rest in the usual way.
+size_t apus_read_direct(int descriptor, const struct iovec *pieces, int count, int64_t offset);
 
-/// Writes `count` bytes at `offset` directly to the disk, with the same alignment. They still need a flush.
+/// Writes `count` pieces at `offset` directly to the disk, with the same alignment. They still need a flush.
 ///
 /// Returns the number of bytes. After errors it is 0: the caller writes the rest in the usual way.
-size_t apus_write_direct(int descriptor, const void *buffer, size_t count, int64_t offset);
+size_t apus_write_direct(int descriptor, const struct iovec *pieces, int count, int64_t offset);
 
 /// Reads `count` bytes at `offset` into the page cache, and waits for them. Stops at the end of the file or at an error.
 void apus_load(int descriptor, int64_t offset, int64_t count);

@@ -21,6 +21,8 @@ package struct FetchPartitionKey: Hashable, Sendable {
         self.topic = topic
         self.partition = partition
     }
+
+    package func isOfSameTopic(as other: Self) -> Bool { self.topicID == other.topicID && self.topic == other.topic }
 }
 
 /// The fields of one partition in a fetch request.

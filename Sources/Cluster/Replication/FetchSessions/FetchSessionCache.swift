@@ -168,7 +168,7 @@ package struct FetchSessionCache: Sendable {
     /// Settled partitions have changed and must be read again.
     ///
     /// - Returns: the delayed requests that wait for this. They must call `listChanges`.
-    package mutating func partitionsChanged(_ changed: [FetchSessionSlot]) -> [FetchWaiterID] {
+    package mutating func partitionsChanged(_ changed: SmallArray<FetchSessionSlot>) -> [FetchWaiterID] {
         changed.compactMap { changed in
             self.index[changed.sessionID].flatMap { self.sessions[$0]?.partitionChanged(Int(changed.slot)) }
         }

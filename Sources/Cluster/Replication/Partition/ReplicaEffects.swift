@@ -3,8 +3,7 @@ package import Core
 /// The actions that the driver must execute after one or more inputs of a `PartitionReplica`.
 ///
 /// The driver passes the same value to every input under the partition's lock. It executes `epochStart` before it
-/// releases the lock, then the other actions in the order of the properties, and finally calls `removeAll`. Usually
-/// this allocates nothing, because the arrays keep their capacity.
+/// releases the lock, and then the other actions in the order of the properties.
 ///
 /// The size is limited by the pending requests of a partition (`ProduceWaiters.capacity`, `FetchWaiters.capacity`).
 package struct ReplicaEffects: Equatable, Sendable {
@@ -26,12 +25,12 @@ package struct ReplicaEffects: Equatable, Sendable {
     /// Fetches wait for the last stable offset, which may have advanced. Pass it to `lastStableOffsetChecked`.
     package var mustCheckLastStableOffset = false
     /// Completed produce requests. The successful ones are in the order of their offsets.
-    package var completedProduces: [ProduceCompletion] = []
+    package var completedProduces = SmallArray<ProduceCompletion>()
     /// Fetches to be processed again. An id occurs at most once for each of its registrations.
     package var wokenFetches: [FetchWaiterID] = []
     /// The fetch sessions of followers that must read the partition again. Pass them to
     /// `FetchSessionCache.partitionsChanged`.
-    package var changedSessions: [FetchSessionSlot] = []
+    package var changedSessions = SmallArray<FetchSessionSlot>()
 
     /// The start offset of a leader epoch.
     package struct EpochStart: Equatable, Sendable {
@@ -52,20 +51,5 @@ package struct ReplicaEffects: Equatable, Sendable {
             && !self.hasLogFailed && !self.mustCheckLastStableOffset && self.completedProduces.isEmpty
             && self.wokenFetches.isEmpty && self.changedSessions.isEmpty && self.urgency == nil
             && self.suspectedOffsets == nil
-    }
-
-    /// Removes all actions and keeps the capacity of the arrays.
-    package mutating func removeAll() {
-        self.epochStart = nil
-        self.highWatermark = nil
-        self.lowWatermark = nil
-        self.proposal = nil
-        self.hasLogFailed = false
-        self.suspectedOffsets = nil
-        self.urgency = nil
-        self.mustCheckLastStableOffset = false
-        self.completedProduces.removeAll(keepingCapacity: true)
-        self.wokenFetches.removeAll(keepingCapacity: true)
-        self.changedSessions.removeAll(keepingCapacity: true)
     }
 }

@@ -67,7 +67,9 @@ package struct ProduceWaiters: Equatable, Sendable {
     }
 
     /// Completes all requests up to `highWatermark` with `error`.
-    mutating func complete(upTo highWatermark: Offset, error: ErrorCode, into completions: inout [ProduceCompletion]) {
+    mutating func complete(
+        upTo highWatermark: Offset, error: ErrorCode, into completions: inout SmallArray<ProduceCompletion>
+    ) {
         while self.head < self.entries.count && self.entries[self.head].requiredOffset <= highWatermark {
             completions.append(ProduceCompletion(waiter: self.entries[self.head].waiter, error: error))
             self.head += 1
@@ -76,7 +78,7 @@ package struct ProduceWaiters: Equatable, Sendable {
     }
 
     /// Completes all requests whose deadline has passed with REQUEST_TIMED_OUT.
-    mutating func expire(now: Instant, into completions: inout [ProduceCompletion]) {
+    mutating func expire(now: Instant, into completions: inout SmallArray<ProduceCompletion>) {
         guard !self.isEmpty, now >= self.earliestDeadlineBound else { return }
         var kept = self.head
         var earliest = Instant.distantFuture
@@ -96,7 +98,7 @@ package struct ProduceWaiters: Equatable, Sendable {
     }
 
     /// Completes all requests with `error` because this replica is no longer leader.
-    mutating func failAll(error: ErrorCode, into completions: inout [ProduceCompletion]) {
+    mutating func failAll(error: ErrorCode, into completions: inout SmallArray<ProduceCompletion>) {
         for index in self.head..<self.entries.count {
             completions.append(ProduceCompletion(waiter: self.entries[index].waiter, error: error))
         }

@@ -39,21 +39,9 @@ extension FetchReads {
         }
         if response.errorCode == .noError {
             self.fill(&response, answers, for: request)
-            self.tellPageCache(of: request)
             response.throttleTimeMs = Int32(clamping: self.account(for: request).milliseconds)
         }
         request.respond(response)
-    }
-
-    private func tellPageCache(of request: Request) {
-        let reader: LogReader =
-            self.reader.isFollower
-            ? .follower(self.reader.replicaID) : .consumer(connection: request.connection.id, self.cold.account)
-        for index in self.replies.indices where self.replies[index].byteCount > 0 {
-            guard case .here(let replica) = self.replicas[index] else { continue }
-            self.source.replication.storageWork.pageCache.sent(
-                self.replies[index], of: replica, to: reader, now: self.loop.now)
-        }
     }
 
     /// The approximate size of the response.
@@ -85,7 +73,7 @@ extension FetchReads {
 
     /// Settles the partitions that the follower has read completely. Later requests do not read them until they change.
     private func awaitChanges(of answers: [FetchPartitionAnswer], _ turn: FetchSessionTurn) {
-        var changed: [FetchSessionSlot] = []
+        var changed = SmallArray<FetchSessionSlot>()
         for (index, answer) in answers.enumerated() where answer.isUpToDate {
             let slot = FetchSessionSlot(sessionID: turn.sessionID, slot: answer.slot)
             guard case .here(let replica) = self.replicas[index] else { continue }
@@ -111,7 +99,9 @@ extension FetchReads {
                 var topic = FetchResponse.FetchableTopicResponse()
                 topic.topic = key.topic
                 topic.topicId = key.topicID
-                topic.partitions = [data]
+                topic.partitions.reserveCapacity(
+                    self.partitions[index...].prefix { $0.request.key.isOfSameTopic(as: key) }.count)
+                topic.partitions.append(data)
                 response.responses.append(topic)
             }
         }

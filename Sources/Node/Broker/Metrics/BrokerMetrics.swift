@@ -33,7 +33,6 @@ package final class BrokerMetrics: NodeComponent {
         self.countZones([FetchTraffic.unnamedZone, FetchTraffic.unknownZone], registry)
         self.registerReplicas(registry)
         replication.compaction.register(in: registry, store: store, clock: replication.clock)
-        replication.storageWork.pageCache.register(in: registry)
         replication.damage.register(in: registry)
         registry.gauge("apus_log_open_files", "Open log files.") {
             // All log directories of a node share one cache.

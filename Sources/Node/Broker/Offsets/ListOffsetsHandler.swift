@@ -129,9 +129,6 @@ struct ListOffsetsHandler: Sendable {
     ) {
         let (partition, query, version) = (search.partition, search.query, request.apiVersion)
         let local = partition.offset(for: query)
-        if case .success(let found) = local, found.timestamp >= 0 {
-            self.replication.storageWork.pageCache.searched(partition, inSegmentWith: found.offset)
-        }
         guard partition.needsRemoteSearch(for: query, local: local) else {
             return completion(Self.answer(local, search.wanted, version: version))
         }

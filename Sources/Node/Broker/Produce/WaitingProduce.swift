@@ -27,7 +27,7 @@ final class WaitingProduce: DelayedProduce {
     private var isProducerBlocked: Bool?
     private var timer: TimerID?
     /// The waiting partitions, which must be notified when the request times out.
-    private var waiting: [Partition] = []
+    private var waiting = SmallArray<Partition>()
     /// The batches to meter when their result is known. A request with one batch allocates nothing for them.
     private var firstMetered: (place: Place, batch: UsageMeter.AppendedBatch)?
     private var laterMetered: [(place: Place, batch: UsageMeter.AppendedBatch)] = []
@@ -280,8 +280,12 @@ final class WaitingProduce: DelayedProduce {
     }
 
     private func addEndpoints() {
-        let leaders = self.response.responses.flatMap(\.partitionResponses).map(\.currentLeader.leaderId)
-            .filter { $0 != .none }
+        var leaders: [NodeID] = []
+        for topic in self.response.responses {
+            for partition in topic.partitionResponses where partition.currentLeader.leaderId != .none {
+                leaders.append(partition.currentLeader.leaderId)
+            }
+        }
         guard !leaders.isEmpty else { return }
         self.response.nodeEndpoints = self.metadata.endpoints(
             of: leaders, listener: self.request.connection.listenerName

@@ -30,10 +30,8 @@ final class DiskRead: Sendable {
         var reply: FetchReply
     }
 
-    /// The connection reads further records while it sends them.
-    private static let copiedBytesMax = 1 << 20
-    /// More than the default size of a response to a follower.
-    private static let lateBytesMax = 16 << 20
+    /// More than the default size of a response to a follower. The connection reads further records while it sends them.
+    private static let copiedBytesMax = 16 << 20
 
     let queue: ReadQueue
     /// Fires when there are `results`.
@@ -56,7 +54,7 @@ final class DiskRead: Sendable {
         self.share = share
         self.usesTLS = usesTLS
         self.loadsPages = loadsPages
-        self.lateByteCount = min(Self.lateBytesMax, parts.reduce(0) { $0 + $1.reply.byteCount })
+        self.lateByteCount = min(Self.copiedBytesMax, parts.reduce(0) { $0 + $1.reply.byteCount })
     }
 
     /// Whether records of this size are better copied than sent with `sendfile`.
@@ -79,17 +77,18 @@ final class DiskRead: Sendable {
     private func perform() {
         var parts = self.parts
         var copiedBytes = 0
-        func copyRecords(at index: Int, bytesMax: Int, share: SendMemory.Share?) {
+        func copyRecords(at index: Int, bytesMax: Int, share: SendMemory.Share?, sparesCache: Bool = false) {
             let count = parts[index].reply.byteCount
             guard parts[index].reply.records.needsDisk, copiedBytes + count <= bytesMax else { return }
-            parts[index].reply.copyRecords(within: share)
+            parts[index].reply.copyRecords(within: share, sparesCache: sparesCache)
             if !parts[index].reply.records.needsDisk { copiedBytes += count }
         }
         for index in parts.indices {
             parts[index].reply.convertRecords(within: self.share)
             parts[index].reply.locateRecords()
-            if Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) {
-                copyRecords(at: index, bytesMax: Self.copiedBytesMax, share: self.share)
+            let isCold = parts[index].reply.records.isCold
+            if isCold || Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) {
+                copyRecords(at: index, bytesMax: Self.copiedBytesMax, share: self.share, sparesCache: isCold)
             }
             parts[index].reply.findRecords()
             if self.loadsPages, case .file(let region) = parts[index].reply.records { region.load() }

@@ -12,10 +12,10 @@ extension FetchReply {
     static let roomPatience = Interval.milliseconds(20)
 
     /// Copies the records of a file, unless `share` has no room. Blocks on the disk.
-    mutating func copyRecords(within share: SendMemory.Share?) {
-        guard let share else { return self.copyRecords() }
+    mutating func copyRecords(within share: SendMemory.Share?, sparesCache: Bool = false) {
+        guard let share else { return self.copyRecords(sparesCache: sparesCache) }
         guard self.records.needsDisk, let memory = share.reserve(self.byteCount) else { return }
-        self.copyRecords()
+        self.copyRecords(sparesCache: sparesCache)
         self.cover(with: memory)
     }
 

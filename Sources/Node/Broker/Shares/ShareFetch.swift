@@ -357,12 +357,6 @@ struct ShareFetch {
             queue.change { $0.leave(self.waiter, effects: &$1) }
             guard !part.acquired.isEmpty, let read = part.read else { continue }
             charge.add(read.reply.byteCount, of: queue.replica)
-            for index in 0..<max(read.joined.count, 1) {
-                self.source.replication.storageWork.pageCache.sent(
-                    read.joined.isEmpty ? read.reply : read.joined[index], of: queue.replica,
-                    to: .consumer(connection: self.request.connection.id, self.cold.account), now: self.request.loop.now
-                )
-            }
         }
         self.request.respond(
             with: self.parts, lockDuration: self.settings.policy.lockDuration,

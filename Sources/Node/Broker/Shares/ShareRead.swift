@@ -14,8 +14,6 @@ struct ShareRead: Sendable {
     private(set) var reply: FetchReply
     /// For each batch of the offer, its position in the records of the reply, and then the end of the last one.
     private var positions = [0]
-    /// The replies whose records are joined in `reply`; empty if there was only one.
-    private(set) var joined: [FetchReply] = []
     /// Where the next segment begins, if the offer wants more and its records can be joined to these.
     private(set) var nextOffset: Offset?
 
@@ -89,8 +87,6 @@ struct ShareRead: Sendable {
         guard next.byteCount > 0, case .file(let front) = self.reply.records,
             case .file(let back) = next.reply.records, back.owner.isInMemory
         else { return false }
-        if self.joined.isEmpty { self.joined = [self.reply] }
-        self.joined.append(next.reply)
         self.reply.records = .file(
             FileRegion(owner: JoinedRecords(front, back), descriptor: -1, offset: 0, count: front.count + back.count))
         for position in next.positions.dropFirst() { self.positions.append(front.count + position) }

@@ -235,15 +235,16 @@ extension FramedSocket: ReadinessHandler {
         guard !self.isClosed else { return }
         self.receive.releaseIfEmpty(to: self.lane.buffers)
         if self.pauses.contains(.memory) { self.receive.shrink(pool: self.lane.buffers) }
-        if self.tls == nil { self.updateLowWater() }
+        self.updateLowWater()
     }
 
     /// Within a large frame, the kernel reports only after a minimum number of bytes has arrived, instead of for every
     /// packet.
     private func updateLowWater() {
+        // TLS may hold the front of a record, which it decrypts only as a whole.
+        let missing = self.frameTotal - self.receive.pending - (self.tls == nil ? 0 : TLSSession.recordBytesMax)
         let wanted =
-            self.pauses.isEmpty
-            ? LowWaterMark.bytes(missing: self.frameTotal - self.receive.pending) : LowWaterMark.anything
+            self.pauses.isEmpty && !self.mustRead ? LowWaterMark.bytes(missing: missing) : LowWaterMark.anything
         guard wanted != self.lowWater else { return }
         self.lowWater = wanted
         self.wire.setLowWater(wanted)

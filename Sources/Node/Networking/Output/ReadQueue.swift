@@ -5,12 +5,8 @@ package import Wire
 /// The reads of one kind of client from one disk. They take only some of the disk's threads, and leave the other threads to
 /// other kinds of clients. Thread-safe.
 package final class ReadQueue: Sendable {
-    private struct Read: Sendable {
-        let work: @Sendable () -> Void
-    }
-
     private struct State {
-        var waiting = RingBuffer<Read>()
+        var waiting = RingBuffer<QueuedWork>()
         var threadCount = 0
     }
 
@@ -47,7 +43,7 @@ package final class ReadQueue: Sendable {
 
     /// Runs `work` on a thread of the pool. Returns false if the queue is full or the pool was stopped.
     package func submit(_ work: @escaping @Sendable () -> Void) -> Bool {
-        let read = Read(work: work)
+        let read = QueuedWork(work)
         return self.state.withLock { state in
             guard state.waiting.count < self.pool.capacity else { return false }
             if state.threadCount == self.threadCountMax {
@@ -76,13 +72,13 @@ package final class ReadQueue: Sendable {
     /// Releases the waiting reads, like the exit of a process.
     package func abandon() { _ = self.state.withLock { exchange(&$0.waiting, with: RingBuffer()) } }
 
-    private func run(from first: Read) {
-        first.work()
-        while let read = self.next() { read.work() }
+    private func run(from first: QueuedWork) {
+        first.run()
+        while let read = self.next() { read.run() }
     }
 
     /// Nil gives the thread back to the pool.
-    private func next() -> Read? {
+    private func next() -> QueuedWork? {
         self.state.withLock { state in
             if state.waiting.isEmpty { state.threadCount -= 1 }
             return state.waiting.popFirst()

@@ -13,6 +13,9 @@ final class TLSSession: @unchecked Sendable {
     /// The maximum number of bytes encrypted at once. They always fit into the buffer, even in the smallest records.
     static let plainBytesMax = 6 * 16 * 1024
 
+    /// The largest encrypted record that the protocol allows.
+    static let recordBytesMax = 18 * 1024 + 5
+
     enum Progress {
         /// The number of processed plaintext bytes; 0 for a completed handshake.
         case done(Int)

@@ -415,7 +415,6 @@ package final class ReplicaAssigner: Sendable {
         let layers = self.topics.layers(image)
         let settings = DynamicBrokerConfiguration(layers)
         self.services.dynamic.withLock { $0 = settings }
-        self.services.storageWork.pageCache.configure(settings)
         self.services.cleaning.withLock { $0 = LogCleanerConfiguration(layers) }
         self.services.leaderThrottle.setLimit(settings.leaderThrottledRate)
         self.services.followerThrottle.setLimit(settings.followerThrottledRate)

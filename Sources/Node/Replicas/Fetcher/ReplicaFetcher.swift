@@ -39,6 +39,8 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     /// Numbers each stay of a partition in this fetcher, so that disk work of an earlier stay resumes nothing.
     private(set) var stays: [TopicIDPartition: Int] = [:]
     private var stayCount = 0
+    /// The suspensions that other threads have ended, and that the loop has yet to take.
+    let resumed = Mutex<[Suspension]>([])
     private var request = FollowerFetchRequest()
     private var wakeUp: TimerID?
     private(set) var isStopped = false
@@ -188,7 +190,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         message.maxBytes = Int32(clamping: replication.fetchResponseBytesMax)
         message.sessionId = self.request.session.sessionID
         message.sessionEpoch = self.request.session.epoch
-        for wanted in self.request.partitions {
+        for (index, wanted) in self.request.partitions.enumerated() {
             var partition = FetchRequest.FetchPartition()
             partition.partition = wanted.partition.partition
             partition.currentLeaderEpoch = wanted.position.leaderEpoch
@@ -201,7 +203,9 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             } else {
                 var topic = FetchRequest.FetchTopic()
                 topic.topicId = wanted.partition.topicID
-                topic.partitions = [partition]
+                topic.partitions.reserveCapacity(
+                    self.request.partitions[index...].prefix { $0.partition.topicID == topic.topicId }.count)
+                topic.partitions.append(partition)
                 message.topics.append(topic)
             }
         }
@@ -280,8 +284,8 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         {
             // Keeping the records would take memory for each partition of a slow disk, so they are fetched again.
             self.parked.insert(partition.id)
-            return writer.awaitRoom(
-                for: records.count, self.suspend(partition.id, at: offset, latestEpoch: nil, leaderEpoch: leaderEpoch))
+            let suspension = self.suspend(partition.id, at: offset, latestEpoch: nil, leaderEpoch: leaderEpoch)
+            return writer.awaitRoom(for: records.count) { self.resume(suspension) }
         }
         let fetched = FetchedRecords(
             leaderEpoch: leaderEpoch, fetchOffset: offset, records: records, highWatermark: data.highWatermark,
@@ -379,47 +383,6 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                 self.state.hold(partition, until: now + min(wait, Self.throttleMax))
             } else {
                 self.turns[partition] = nil
-            }
-        }
-    }
-
-    // MARK: - Waiting for the disk
-
-    /// Leaves the partition out of the fetches until its records may be acknowledged and its disk can take more. The leader
-    /// delays its producers meanwhile. After an I/O error, the partition stays out.
-    ///
-    /// - Returns: false if there is nothing to wait for.
-    @discardableResult
-    func awaitDisk(_ partition: Partition, _ progress: FollowerProgress, leaderEpoch: LeaderEpoch) -> Bool {
-        let storageWork = self.services.storageWork
-        let isDiskBehind = storageWork.isDiskBehind(progress.cachedByteCount)
-        guard progress.isWriteOwed || progress.isFlushOwed || isDiskBehind else { return false }
-        let resume = self.suspend(
-            partition.id, at: progress.log.endOffset, latestEpoch: progress.latestEpoch, leaderEpoch: leaderEpoch)
-        partition.afterWrite { isWritten in
-            guard isWritten else { return }
-            if progress.isFlushOwed {
-                storageWork.performDueFlush(of: partition, completion: resume)
-            } else if isDiskBehind {
-                partition.afterWriteOut(resume)
-            } else {
-                resume()
-            }
-        }
-        return true
-    }
-
-    /// Stops fetching the partition. The result continues at `offset`, and may be called on any thread.
-    private func suspend(
-        _ id: TopicIDPartition, at offset: Offset, latestEpoch: LeaderEpoch?, leaderEpoch: LeaderEpoch
-    ) -> @Sendable () -> Void {
-        self.state.flushing(id, leaderEpoch: leaderEpoch)
-        let stay = self.stays[id]
-        return {
-            self.loop.execute {
-                guard self.stays[id] == stay else { return }
-                self.state.flushed(id, leaderEpoch: leaderEpoch, endOffset: offset, latestEpoch: latestEpoch)
-                self.fetchNext()
             }
         }
     }

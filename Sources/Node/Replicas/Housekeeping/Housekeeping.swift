@@ -58,7 +58,6 @@ package final class Housekeeping: Sendable {
         }
         self.repeating(every: min(log.flushCheckInterval, Self.flushCheckIntervalMax)) { self.flushByTime() }
         self.repeating(every: log.producerExpirationCheckInterval) { self.expireProducers() }
-        self.repeating(every: PageCache.divisionInterval) { self.services.storageWork.pageCache.divideSoon() }
         self.repeating(every: LogWriter.tickInterval) {
             for disk in self.services.storageWork.disks { disk.writer.tick() }
         }
@@ -267,7 +266,7 @@ package final class Housekeeping: Sendable {
         do throws(LogError) {
             let result = try partition.retain(now: self.loop.clock.monotonic, time: self.loop.clock.wall)
             try result.removable?.perform()
-            if result.needsFlush { try self.services.storageWork.flushNow(partition) }
+            if result.needsFlush { try partition.flush() }
             if result.deletedSegments > 0 {
                 self.services.log.info(
                     "deleted old log segments",

@@ -177,7 +177,7 @@ final class LogCleaner: Sendable {
         self.state.running[partition.id] = run
         run.pool.submit {
             do throws(LogError) {
-                try self.services.storageWork.flushNow(partition)
+                try partition.flush()
                 self.loop.execute { self.prepare(run) }
             } catch {
                 self.loop.execute { self.ended(run, error) }

@@ -9,9 +9,6 @@ package final class Disk: Sendable {
     /// Flushes, writes out and truncates logs.
     package let upkeep: BlockingPool
     package let writer: LogWriter
-    /// Loads pages ahead of readers. A slow load must not delay `releases`.
-    let readAhead: WorkInTurn
-    let releases: WorkInTurn
     /// Deletes the files of logs, so that changes of leadership do not wait for it.
     let deletions: WorkInTurn
 
@@ -22,8 +19,6 @@ package final class Disk: Sendable {
         self.writer = LogWriter(
             pools: (pools.writes, pools.journal, pools.upkeep), memoryBytes: memoryBytes, clock: clock,
             dataLoops: dataLoops)
-        self.readAhead = WorkInTurn(pool: pools.upkeep)
-        self.releases = WorkInTurn(pool: pools.upkeep)
         self.deletions = WorkInTurn(pool: pools.upkeep)
     }
 }
@@ -33,8 +28,8 @@ package struct DiskPools: Sendable {
     /// A large append waits for its own flush, and a disk completes several flushes in the time of one.
     private static let writeThreadsMax = max(8, WorkerThread.processorCount / 4)
     private static let readThreadsMax = 8
-    /// Write-outs, read-ahead and releases can be busy all the time, and must not take the threads of flushes.
-    private static let pageCacheThreadsMax = WriteOutLimits.piecesPerDisk + 2
+    /// Write-outs can be busy all the time, and must not take the threads of flushes.
+    private static let writeOutThreadsMax = WriteOutLimits.piecesPerDisk
 
     let writes: BlockingPool
     let journal: BlockingPool
@@ -47,7 +42,7 @@ package struct DiskPools: Sendable {
         self.journal = try BlockingPool(threadCount: 1, name: "journal\(index)", startsOnDemand: true)
         self.reads = try BlockingPool(threadCount: Self.readThreadsMax, name: "read\(index)", startsOnDemand: true)
         self.upkeep = try BlockingPool(
-            threadCount: ioThreadCount + Self.pageCacheThreadsMax, name: "upkeep\(index)", startsOnDemand: true)
+            threadCount: ioThreadCount + Self.writeOutThreadsMax, name: "upkeep\(index)", startsOnDemand: true)
     }
 
     /// Creates the pools of a virtual host, or uses `shared` for all work if there is no host.
@@ -60,7 +55,7 @@ package struct DiskPools: Sendable {
 
     /// Applies a change of `num.io.threads`.
     package func resize(ioThreadCount: Int) throws(SystemError) {
-        try self.upkeep.resize(to: ioThreadCount + Self.pageCacheThreadsMax)
+        try self.upkeep.resize(to: ioThreadCount + Self.writeOutThreadsMax)
     }
 
     /// Finishes the queued work. The writers stop last, because the other work may change logs.

@@ -1,5 +1,5 @@
 import Core
-package import Log
+import Log
 import Replication
 import Synchronization
 package import System
@@ -10,7 +10,6 @@ package final class StorageWork: Sendable {
     package let pool: BlockingPool
     /// By the index of the log directory in `LogStore`.
     package let disks: [Disk]
-    package let pageCache: PageCache
     private let log: Logger
     private let clock: NodeClock
     private let writeOuts: Mutex<WriteOutQueue<Partition>>
@@ -18,11 +17,10 @@ package final class StorageWork: Sendable {
     private let queuedFlushes = Mutex<Set<ObjectIdentifier>>([])
     package let failures = LogFailures()
 
-    package init(pool: BlockingPool, disks: [Disk], pageCache: PageCache, log: Logger, clock: NodeClock) {
+    package init(pool: BlockingPool, disks: [Disk], log: Logger, clock: NodeClock) {
         self.pool = pool
         self.disks = disks
         self.writeOuts = Mutex(WriteOutQueue(diskCount: disks.count))
-        self.pageCache = pageCache
         self.log = log
         self.clock = clock
     }
@@ -104,18 +102,14 @@ package final class StorageWork: Sendable {
     /// Whether a partition has so many bytes only in the page cache that its clients must wait for the disk.
     package func isDiskBehind(_ cachedByteCount: Int) -> Bool {
         // Most appends need no lock.
-        guard cachedByteCount > WriteOutLimits.cachedByteCountMin,
-            cachedByteCount > self.writeOuts.withLock({ $0.cachedByteCountMax })
-        else { return false }
-        self.pageCache.diskFellBehind()
-        return true
+        cachedByteCount > WriteOutLimits.cachedByteCountMin
+            && cachedByteCount > self.writeOuts.withLock { $0.cachedByteCountMax }
     }
 
     private func writePiece(of partition: Partition, on disk: Int) {
         self.disks[disk].upkeep.enqueue {
             do {
                 if try partition.writeOut() { self.writeOut(partition) }
-                self.pageCache.written(partition)
             } catch {
                 self.failed("cannot write a log to the disk", partition, error)
             }
@@ -138,16 +132,10 @@ package final class StorageWork: Sendable {
         self.perform(on: partition) {
             self.queuedFlushes.withLock { _ = $0.remove(ObjectIdentifier(partition)) }
             do {
-                try self.flushNow(partition)
+                try partition.flush()
             } catch {
                 self.failed("cannot flush log", partition, error)
             }
         }
-    }
-
-    /// Flushes on the calling thread, and lets the page cache release what is on the disk then.
-    package func flushNow(_ partition: Partition) throws(LogError) {
-        try partition.flush()
-        self.pageCache.written(partition)
     }
 }

@@ -7,17 +7,13 @@ package import System
 /// Very large requests at the same time would need memory for all their responses, keep all threads from flushes, and slow
 /// down other requests, because they need the same locks for each partition.
 package final class WorkInTurn: Sendable {
-    private struct Job: Sendable {
-        let work: @Sendable () -> Void
-    }
-
     private struct Queue {
-        var waiting = RingBuffer<Job>()
+        var waiting = RingBuffer<QueuedWork>()
         /// How many more threads may be started.
         var spareThreadCount: Int
 
         /// - Returns: whether a thread must be started for the job. Otherwise the job waits.
-        mutating func add(_ job: Job) -> Bool {
+        mutating func add(_ job: QueuedWork) -> Bool {
             guard self.spareThreadCount > 0 else {
                 self.waiting.append(job)
                 return false
@@ -27,7 +23,7 @@ package final class WorkInTurn: Sendable {
         }
 
         /// Nil ends the thread.
-        mutating func next() -> Job? {
+        mutating func next() -> QueuedWork? {
             if self.waiting.isEmpty { self.spareThreadCount += 1 }
             return self.waiting.popFirst()
         }
@@ -43,13 +39,13 @@ package final class WorkInTurn: Sendable {
     }
 
     package func perform(_ work: @escaping @Sendable () -> Void) {
-        let job = Job(work: work)
+        let job = QueuedWork(work)
         guard self.queue.withLock({ $0.add(job) }) else { return }
         // The pool keeps its closure until the thread ends, but finished work must free its memory at once.
-        let first = Mutex<Job?>(job)
+        let first = Mutex<QueuedWork?>(job)
         self.pool.enqueue {
-            first.withLock { $0.take() }?.work()
-            while let next = self.queue.withLock({ $0.next() }) { next.work() }
+            first.withLock { $0.take() }?.run()
+            while let next = self.queue.withLock({ $0.next() }) { next.run() }
         }
     }
 

@@ -5,7 +5,12 @@ import System
 
 /// Commits the logs on one disk, and limits the memory of their records. Thread-safe.
 package final class LogWriter: Sendable {
-    private typealias Queue = WriteQueue<Partition, @Sendable (_ isWritten: Bool) -> Void>
+    private typealias Queue = WriteQueue<Partition, Waiter>
+
+    /// A generic type would allocate another closure for each one that it stores.
+    private struct Waiter {
+        let body: @Sendable (_ isWritten: Bool) -> Void
+    }
 
     private struct State {
         var queue = Queue()
@@ -13,8 +18,7 @@ package final class LogWriter: Sendable {
         var parked: [(byteCount: Int, resume: @Sendable () -> Void)] = []
         /// The bytes that parked followers may append although there is no room. Negative if they have taken more.
         var followerCredit = 0
-        /// The logs that hold written batches for their readers.
-        var holding: Set<Partition> = []
+        var keeping = KeepingLogs<Partition>()
         var pings: [@Sendable () -> Void] = []
     }
 
@@ -34,7 +38,6 @@ package final class LogWriter: Sendable {
 
     /// Above this size of unwritten records in a log, the sender must wait for the write.
     private static let logBytesMax = 2 << 20
-    private static let holdingCountMax = 256
     /// How often `tick` must be called.
     static let tickInterval = Interval.seconds(1)
 
@@ -44,6 +47,8 @@ package final class LogWriter: Sendable {
     private let diskBytesMax: Int
     /// Each new connection may append once more, so leaders refuse records above this size.
     private let refusalBytes: Int
+    /// The limit for the written batches that logs keep in memory.
+    private var keptBytesMax: Int { 2 * self.diskBytesMax }
     private let pools: Pools
     private let clock: NodeClock
     private let dataLoops: [EventLoop]
@@ -67,7 +72,7 @@ package final class LogWriter: Sendable {
     ) {
         self.space.take(byteCount)
         let workers = self.state.withLock { state in
-            state.queue.add(partition, byteCount: byteCount, lane: lane, waiter: body)
+            state.queue.add(partition, byteCount: byteCount, lane: lane, waiter: body.map(Waiter.init))
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)
             return Workers(for: &state.queue)
         }
@@ -130,26 +135,26 @@ package final class LogWriter: Sendable {
         }
         for (turn, commit) in zip(turns, commits) {
             do throws(LogError) {
-                let (holdsBatches, checkpoint) = try turn.log.finish(commit.get(), now: self.clock.monotonic)
+                let (keptByteCount, checkpoint) = try turn.log.finish(commit.get(), now: self.clock.monotonic)
                 if let checkpoint { self.pools.upkeep.enqueue { checkpoint.perform() } }
-                self.finished(turn, isWritten: true, holdsBatches: holdsBatches)
+                self.finished(turn, isWritten: true, keptByteCount: keptByteCount)
             } catch {
-                self.finished(turn, isWritten: false, holdsBatches: false)
+                self.finished(turn, isWritten: false, keptByteCount: 0)
             }
         }
     }
 
-    private func finished(_ turn: Queue.Turn, isWritten: Bool, holdsBatches: Bool) {
+    private func finished(_ turn: Queue.Turn, isWritten: Bool, keptByteCount: Int) {
         let (resumed, mustRelease) = self.state.withLock { state in
             state.queue.finished(turn)
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)
-            if holdsBatches { state.holding.insert(turn.log) }
+            state.keeping.written(turn.log, keeping: keptByteCount)
             let pings = exchange(&state.pings, with: [])
-            return (pings + self.unpark(&state, written: turn.byteCount), state.holding.count > Self.holdingCountMax)
+            return (pings + self.unpark(&state, written: turn.byteCount), state.keeping.byteCount > self.keptBytesMax)
         }
-        for waiter in turn.waiters { waiter(isWritten) }
+        for waiter in turn.waiters { waiter.body(isWritten) }
         for resume in resumed { resume() }
-        if mustRelease { self.releaseWrittenBatches() }
+        if mustRelease { self.limitKeptBatches() }
     }
 
     // MARK: - Memory
@@ -199,21 +204,29 @@ package final class LogWriter: Sendable {
         return resumed
     }
 
-    /// Frees written batches, and passes on the room that resumed followers have not used.
+    /// Frees the batches of idle logs, and passes on the room that resumed followers have not used.
     func tick() {
-        self.releaseWrittenBatches()
+        for partition in self.state.withLock({ $0.keeping.removeIdle() }) { partition.releaseWrittenBatches() }
         for resume in self.state.withLock({ self.unpark(&$0) }) { resume() }
     }
 
-    private func releaseWrittenBatches() {
-        for partition in self.state.withLock({ exchange(&$0.holding, with: []) }) { partition.releaseWrittenBatches() }
+    /// Logs release batches without notice when these are committed, so they are counted again first.
+    private func limitKeptBatches() {
+        let logs = self.state.withLock { $0.keeping.removeAll() }.map { (log: $0, byteCount: $0.keptByteCount) }
+        if logs.reduce(0, { $0 + $1.byteCount }) > self.keptBytesMax / 2 {
+            for (log, _) in logs { log.releaseWrittenBatches() }
+        } else {
+            self.state.withLock { for (log, byteCount) in logs { $0.keeping.written(log, keeping: byteCount) } }
+        }
     }
 
     /// The node has stopped. Releases the waiting partitions, which refer to this writer.
     func abandon() {
         self.state.withLock { state in
             state.queue.removeWaiting()
-            (state.parked, state.holding, state.pings) = ([], [], [])
+            state.parked = []
+            state.keeping = KeepingLogs()
+            state.pings = []
         }
     }
 }

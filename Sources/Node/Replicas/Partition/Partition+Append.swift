@@ -131,15 +131,16 @@ extension Partition {
             let producerCount = state.log.trackedProducerCount
             let mayBeRepeated = state.mayHaveForgotten(batch.header, time: time)
             let mayHaveExpired = state.log.mayHaveExpired(producerOf: batch.header, now: time)
+            state.prepareAppend(to: self, time: time)
             do throws(LogError) {
-                let result = try state.log.appendAsLeader(
-                    [batch], leaderEpoch: state.replica.leaderEpoch,
+                let (outcome, result) = try state.log.appendAsLeader(
+                    batch, leaderEpoch: state.replica.leaderEpoch,
                     origin: coordinator == nil ? .client : .coordinator,
                     transactionVersion: coordinator?.transactionVersion ?? 0,
                     admission: coordinator == nil
                         ? state.admission(of: batch, transaction) : state.admission(ofCoordinators: batch), now: time)
                 let requiredOffset: Offset
-                switch result.outcomes[0] {
+                switch outcome {
                 case .refused(let error):
                     reply.error = error
                     return reply

@@ -8,7 +8,7 @@ import Wire
 struct RecordCheck: Sendable {
     let partition: Partition
     let read: ReadCheck
-    /// Whether the records are in the log's `FreshTail`.
+    /// Whether the records are fresh in the log's `CachedTail`.
     let isFresh: Bool
 
     /// Smaller regions are copied anyway, and checking the copy costs next to nothing.
@@ -19,12 +19,8 @@ extension Partition.State {
     var localOffsets: Range<Offset> { min(self.log.localStartOffset, self.log.logEndOffset)..<self.log.logEndOffset }
 
     /// - Parameter time: nil if fresh records are checked too.
-    mutating func prepareCheck(of partition: Partition, from offset: Offset, time: Timestamp?) -> RecordCheck {
-        var isFresh = false
-        if let time, let latest = self.log.latestAppend, let block = self.log.firstBlock(ofReadFrom: offset) {
-            self.cache.fresh.appended(at: latest.offset, time: latest.time)
-            isFresh = self.cache.fresh.contains(offset, inBlock: block, now: time)
-        }
+    func prepareCheck(of partition: Partition, from offset: Offset, time: Timestamp?) -> RecordCheck {
+        let isFresh = time.map { self.cache.isFresh(from: offset, now: $0) } ?? false
         return RecordCheck(partition: partition, read: self.log.prepareCheck(from: offset), isFresh: isFresh)
     }
 }

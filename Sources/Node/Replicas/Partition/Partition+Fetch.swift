@@ -10,8 +10,8 @@ package struct FetchReply: Sendable {
     package var lastStableOffset: Offset = .unknown
     package var logStartOffset: Offset = .unknown
     package var records = ReplyRecords.none
-    /// Where the records are in the local log; nil if they are not from there.
-    fileprivate(set) var stored: (position: LogPosition, byteCount: Int)?
+    /// Where the records begin in the local log; nil if they are not from there.
+    private var position: LogPosition?
     /// Nil unless the records may be in a file.
     fileprivate var check: RecordCheck?
     /// Whether the error stands for damage that is about to be repaired.
@@ -48,7 +48,7 @@ package struct FetchReply: Sendable {
             let isTrusted = region.owner.isInMemory || self.check?.isNeeded(for: region) == false
             self.records = isTrusted ? .file(region) : .unchecked(region)
         }
-        self.stored = (read.position, self.records.count)
+        self.position = read.position
         self.availableBytes = read.availableBytes
         if self.abortedTransactions != nil {
             self.abortedTransactions = read.isFirstBatchIncomplete ? nil : read.abortedTransactions
@@ -86,13 +86,15 @@ package struct FetchReply: Sendable {
     }
 
     /// Like `findRecords`, but copies the records of a file into memory, and checks the copy.
-    package mutating func copyRecords() {
+    ///
+    /// - Parameter sparesCache: whether to read directly from the disk.
+    package mutating func copyRecords(sparesCache: Bool = false) {
         self.locateRecords()
         switch self.records {
         case .file(let region), .unchecked(let region):
             guard !region.owner.isInMemory else { return }
             do throws(LogError) {
-                try self.takeIntactPart(of: try region.copied())
+                try self.takeIntactPart(of: try region.copied(sparesCache: sparesCache))
             } catch {
                 self.fail(error)
             }
@@ -102,11 +104,10 @@ package struct FetchReply: Sendable {
 
     private mutating func takeIntactPart(of region: FileRegion) throws(LogError) {
         var intact = region
-        if let check = self.check, let position = self.stored?.position, check.isNeeded(for: region) {
+        if let check = self.check, let position = self.position, check.isNeeded(for: region) {
             intact = try check.read.intactPart(of: region, at: position)
         }
         self.records = .file(intact)
-        self.stored?.byteCount = intact.count
     }
 
     /// A reader that meets damage gets an error after which it retries, until a repair has failed.
@@ -130,7 +131,7 @@ package struct FetchReply: Sendable {
     package mutating func takeRecords(of earlier: FetchReply) {
         self.error = earlier.error
         self.records = earlier.records
-        self.stored = earlier.stored
+        self.position = earlier.position
         self.check = earlier.check
         self.abortedTransactions = earlier.abortedTransactions
         self.availableBytes = earlier.availableBytes
@@ -139,7 +140,7 @@ package struct FetchReply: Sendable {
     /// Leaves the records to a later fetch.
     package mutating func leaveOutRecords() {
         self.records = .none
-        self.stored = nil
+        self.position = nil
         self.abortedTransactions?.removeAll()
     }
 
@@ -153,8 +154,7 @@ package struct FetchReply: Sendable {
     package mutating func keepRecords(at positions: Range<Int>) {
         guard case .file(let region) = self.records else { return }
         self.records = .file(region[positions])
-        self.stored?.position.positionInSegment += positions.lowerBound
-        self.stored?.byteCount = positions.count
+        self.position?.positionInSegment += positions.lowerBound
     }
 
     package static func refusal(_ error: ErrorCode) -> FetchReply {
@@ -180,7 +180,7 @@ package struct FetchBudget {
     package var bytesMax: Int
     /// The first batch is returned completely, even if it is larger than the limit. Otherwise the reply has no records then.
     package var minOneBatch: Bool
-    /// The time of the read, which spares it the check of a `FreshTail`; nil to have all records checked.
+    /// The time of the read, which spares fresh records their check; nil to have all records checked.
     package var time: Timestamp?
 
     package init(bytesMax: Int, minOneBatch: Bool, time: Timestamp? = nil) {
@@ -201,6 +201,7 @@ extension Partition {
             var reply = state.reply(to: decision, of: self, from: fetch.fetchOffset, budget: budget)
             reply.mayLinger = state.lingerStart.map { $0 <= fetch.fetchOffset } == true && !reply.records.needsDisk
             state.announced.isPostponed = false
+            if reply.records.needsDisk, fetch.fetchOffset >= reply.highWatermark { state.cache.note(.follower) }
             if reply.error == .offsetMovedToTieredStorage { state.agreement.skipping.sentToStore(fetch.replicaID) }
             return reply
         }
@@ -222,6 +223,7 @@ extension Partition {
     /// - Parameter localOffset: where to read instead, because the log has no record between the fetch offset and it.
     package func fetch(_ fetch: ConsumerFetch, from localOffset: Offset? = nil, budget: FetchBudget) -> FetchReply {
         self.withState { state in
+            state.cache.note(.consumer)
             let decision = state.replica.consumerFetched(
                 fetch, lastEpochEnd: state.epochEnd(of: fetch.lastFetchedEpoch),
                 lastStableOffset: state.lastStableOffset)
@@ -287,7 +289,7 @@ extension Partition {
 
 extension Partition.State {
     /// Reads the records that `decision` allows.
-    mutating func reply(
+    func reply(
         to decision: FetchDecision, of partition: Partition, from offset: Offset, budget: FetchBudget,
         listsAborted: Bool = false
     ) -> FetchReply {

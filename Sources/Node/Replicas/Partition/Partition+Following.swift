@@ -69,14 +69,10 @@ extension Partition {
                         return progress
                     }
                     if !data.records.isEmpty {
-                        let isCached =
-                            !state.log.gainsByBypass(byteCount: data.records.count) || state.cache.hasReaders
-                            || self.isInternal
-                        let blocks = isCached ? nil : state.log.blocks
+                        state.prepareAppend(to: self, time: time)
                         mustFlush = try state.log.appendAsFollower(
-                            data.records, leaderEpoch: data.leaderEpoch, isCached: isCached, now: time
+                            data.records, leaderEpoch: data.leaderEpoch, now: time
                         ).rolled
-                        if let blocks { state.cache.bypassed(from: blocks, to: state.log.blocks) }
                         // Only a follower that catches up gets committed records.
                         if data.fetchOffset < data.highWatermark { state.log.noteUndatedBatches() }
                         state.noteUnwritten()

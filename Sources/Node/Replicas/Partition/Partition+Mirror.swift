@@ -31,6 +31,7 @@ extension Partition {
             reply.error = isCurrent ? state.mirrorAdmission(self.writer) : .notLeaderOrFollower
             guard reply.error == .noError else { return reply }
             do throws(LogError) {
+                state.prepareAppend(to: self, time: time)
                 let result = try state.log.appendAsFollower(batches, now: time)
                 effects.urgency = .immediate
                 state.appended(

@@ -85,6 +85,7 @@ extension Partition {
         let endOffset = try self.changeBetweenTruncations { (state, effects) throws(LogError) -> Offset? in
             guard state.isHeld(in: epoch) else { return nil }
             do throws(LogError) {
+                state.prepareAppend(to: self, time: time)
                 let end = try state.log.appendAsFollower(batches, now: time).logEndOffset
                 state.replica.replicated(endOffset: end, leaderHighWatermark: end, effects: &effects)
                 return end

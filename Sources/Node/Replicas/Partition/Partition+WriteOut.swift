@@ -1,3 +1,4 @@
+import Core
 package import Log
 import Replication
 
@@ -48,7 +49,8 @@ extension Partition {
     /// - Returns: whether another piece is due, which requires another call.
     package func writeOut() throws(LogError) -> Bool {
         let ticket = self.withState { state in
-            let ticket = state.log.prepareWriteOut()
+            // The page cache is left to leaders, whose readers may come later.
+            let ticket = state.log.prepareWriteOut(evicts: !state.log.hasReaders && !state.replica.isLeader)
             state.writeOut.started(ticket)
             return ticket
         }
@@ -73,6 +75,14 @@ extension Partition {
 }
 
 extension Partition.State {
+    /// Tells the log before an append whether its records will be read. Coordinators and the object store read without notice.
+    mutating func prepareAppend(to partition: Partition, time: Timestamp) {
+        if partition.isInternal || self.replica.isLeader && self.policy.log.storage != .local {
+            self.cache.note(.consumer)
+        }
+        self.log.hasReaders = self.cache.appends(at: self.log.logEndOffset, now: time)
+    }
+
     /// After an append: whether a piece must be queued, and the size of the records that are only in the page cache.
     mutating func noteCachedBytes() -> (mustWriteOut: Bool, count: Int) {
         let rest = self.log.cachedByteCount

@@ -41,26 +41,28 @@ extension Partition {
 
     /// Completes a commit, and the requests that have waited for it. Blocks on the disk, and fails like `settle`.
     ///
-    /// - Returns: whether the log still holds batches, so that `releaseWrittenBatches` must be called later; and a checkpoint
-    ///   to perform.
+    /// - Returns: the memory of the written batches that the log keeps until `releaseWrittenBatches`, and a checkpoint to
+    ///   perform.
     @discardableResult
     package func finish(
         _ commit: LogCommit, now: @autoclosure () -> Instant
-    ) throws(LogError) -> (holdsBatches: Bool, checkpoint: JournalCheckpoint?) {
+    ) throws(LogError) -> (keptByteCount: Int, checkpoint: JournalCheckpoint?) {
         let checkpoint = try self.failing(commit.finish)
         let now = now()
         return self.change { state, effects in
             let start = state.log.storedLogStartOffset
-            state.log.noteWritten(keepsLatest: true)
+            state.log.noteWritten(keeping: state.replica.isLeader ? .uncommitted : .latest)
             let end = state.log.completeCommit(commit)
             if let end { state.replica.written(upTo: end, now: now, effects: &effects) }
             if state.log.storedLogStartOffset > start { effects.lowWatermark = state.replica.lowWatermark }
             // Without followers in the ISR, the write and not the append wakes the first readers.
             if state.replica.leaderRole?.isr.count == 1 { effects.urgency = state.unwrittenUrgency }
             if end == state.log.logEndOffset { state.unwrittenUrgency = nil }
-            return (state.log.holdsBatches, checkpoint)
+            return (state.log.keptByteCount, checkpoint)
         }
     }
+
+    var keptByteCount: Int { self.withState { $0.log.keptByteCount } }
 
     func releaseWrittenBatches() { self.withState { $0.log.noteWritten() } }
 

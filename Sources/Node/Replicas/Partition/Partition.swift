@@ -71,7 +71,7 @@ package final class Partition: Sendable {
         /// From here on, the log has only records that may linger; nil if its last record is urgent.
         var lingerStart: Offset?
         var writeOut = WriteOut()
-        var cache: CachedLog
+        var cache = CachedTail()
         var agreement: StoreAgreement
         var tableHold = TableHold()
         var queueHold = QueueHold()
@@ -113,10 +113,9 @@ package final class Partition: Sendable {
             localID: localID, policy: policy.replica,
             log: LogBounds(startOffset: log.logStartOffset, endOffset: log.logEndOffset),
             highWatermark: highWatermark)
-        let cache = CachedLog(blocks: log.blocks)
         let agreement = StoreAgreement(storage: policy.log.storage)
         self.state = Mutex(
-            State(replica: replica, log: log, policy: policy, cache: cache, agreement: agreement, isJoining: isNew))
+            State(replica: replica, log: log, policy: policy, agreement: agreement, isJoining: isNew))
     }
 
     var writer: LogWriter? { self.effectHandler.writer(of: self) }

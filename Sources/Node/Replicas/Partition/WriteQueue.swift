@@ -1,3 +1,5 @@
+import Core
+
 /// Which worker writes a log. A turn takes the highest lane that any of its changes needs.
 enum WriteLane: Comparable {
     /// A small write without a flush. These share a worker, because waking a thread costs more than they do.
@@ -22,7 +24,16 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
         let log: Log
         fileprivate(set) var byteCount = 0
         fileprivate var lane = WriteLane.shared
-        fileprivate(set) var waiters: [Waiter] = []
+        fileprivate(set) var waiters = SmallArray<Waiter>()
+
+        /// Returns the lane of the whole turn.
+        fileprivate mutating func add(byteCount: Int, lane: WriteLane, waiter: Waiter?) -> WriteLane {
+            self.byteCount += byteCount
+            self.lane = max(self.lane, lane)
+            if self.lane == .shared, self.byteCount > WriteQueue.smallBytesMax { self.lane = .own }
+            if let waiter { self.waiters.append(waiter) }
+            return self.lane
+        }
     }
 
     static var smallBytesMax: Int { 64 << 10 }
@@ -34,7 +45,7 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     private var turns: [Log: Turn] = [:]
     private var small: ArraySlice<Log> = []
     private var large: ArraySlice<Log> = []
-    private var round: ArraySlice<Log> = []
+    private var round: [Log] = []
     private var beingWritten: Set<Log> = []
     /// Whether a worker was asked for and has not begun.
     private var isWorkerComing = false
@@ -50,15 +61,9 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
 
     mutating func add(_ log: Log, byteCount: Int, lane: WriteLane = .shared, waiter: Waiter?) {
         precondition(byteCount >= 0)
-        let waiting = self.turns.removeValue(forKey: log)
-        let isNew = waiting == nil
-        var turn = waiting ?? Turn(log: log)
-        turn.byteCount += byteCount
-        turn.lane = max(turn.lane, lane)
-        if let waiter { turn.waiters.append(waiter) }
-        if turn.lane == .shared, turn.byteCount > Self.smallBytesMax { turn.lane = .own }
-        if isNew, !self.beingWritten.contains(log) { self.enqueue(turn) }
-        self.turns[log] = turn
+        let countBefore = self.turns.count
+        let lane = self.turns[log, default: Turn(log: log)].add(byteCount: byteCount, lane: lane, waiter: waiter)
+        if self.turns.count > countBefore, !self.beingWritten.contains(log) { self.enqueue(log, in: lane) }
         self.byteCount += byteCount
     }
 
@@ -97,8 +102,11 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     mutating func nextRound() -> [Turn] {
         precondition(self.hasRoundWorker, "no worker was requested")
         var turns: [Turn] = []
+        turns.reserveCapacity(self.round.count)
         var byteCount = 0
-        while byteCount < Self.roundBytesMax, let log = self.round.popFirst() {
+        var count = 0
+        for log in self.round where byteCount < Self.roundBytesMax {
+            count += 1
             guard self.turns[log]?.lane == .journal else {
                 self.large.append(log)
                 continue
@@ -106,7 +114,7 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
             turns.append(self.take(log))
             byteCount += turns[turns.count - 1].byteCount
         }
-        if self.round.isEmpty { self.round = [] }
+        self.round.removeFirst(count)
         self.hasRoundWorker = !turns.isEmpty
         return turns
     }
@@ -117,7 +125,7 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     mutating func finished(_ turn: Turn) {
         guard self.beingWritten.remove(turn.log) != nil else { preconditionFailure("the log was not being written") }
         self.byteCount -= turn.byteCount
-        if let next = self.turns[turn.log] { self.enqueue(next) }
+        if let next = self.turns[turn.log] { self.enqueue(next.log, in: next.lane) }
     }
 
     /// Forgets the turns that have not begun.
@@ -136,11 +144,11 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
         return turn
     }
 
-    private mutating func enqueue(_ turn: Turn) {
-        switch turn.lane {
-        case .shared: self.small.append(turn.log)
-        case .journal: self.round.append(turn.log)
-        case .own: self.large.append(turn.log)
+    private mutating func enqueue(_ log: Log, in lane: WriteLane) {
+        switch lane {
+        case .shared: self.small.append(log)
+        case .journal: self.round.append(log)
+        case .own: self.large.append(log)
         }
     }
 }

@@ -289,7 +289,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
             let result = try partition.retain(
                 now: self.loop.clock.monotonic, time: self.loop.clock.wall, mayRoll: mayRoll)
             try result.removable?.perform()
-            if result.needsFlush { try self.services.storageWork.flushNow(partition) }
+            if result.needsFlush { try partition.flush() }
             guard result.deletedSegments > 0 else { return }
             self.services.log.info(
                 "deleted old log segments",

@@ -196,7 +196,7 @@ package final class ServingLoops: DelayedRequests {
     }
 
     /// Passes events to the loops on which their requests wait. Thread-safe.
-    package func wake(fetches: [FetchWaiterID], produces: [ProduceCompletion]) {
+    package func wake(fetches: [FetchWaiterID], produces: SmallArray<ProduceCompletion>) {
         guard !fetches.isEmpty || !produces.isEmpty else { return }
         // By index, or each call would write to the reference count of every loop.
         for index in self.all.indices {

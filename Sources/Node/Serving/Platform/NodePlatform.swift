@@ -38,10 +38,6 @@ package struct NodePlatform: Sendable {
     package let seed: UInt64
     /// The maximum number of open log files.
     package var openFilesMax = 10_000
-    /// The memory that the process and its page cache may use.
-    package var memoryBytes = 1 << 30
-    /// Returns the unused part of `memoryBytes`. Must not be called on a loop.
-    package var freeBytes: @Sendable () -> Int = { 1 << 29 }
     /// The threads for each log directory; nil in virtual time.
     package var diskPools: [DiskPools]?
     /// Terminates the process immediately, because the metadata log cannot be written. In a simulation it returns, and

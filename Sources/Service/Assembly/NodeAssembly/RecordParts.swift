@@ -84,9 +84,6 @@ struct RecordParts: Sendable {
         let disks = pools.map {
             Disk(pools: $0, memoryBytes: memoryBytes, clock: clock, dataLoops: platform.dataNetwork.loops.loops)
         }
-        let pageCache = PageCache(
-            pool: platform.pool, disks: disks, clock: clock, blockBytes: platform.fileSystem.cacheBlockBytes,
-            memoryBytes: platform.memoryBytes, freeBytes: platform.freeBytes)
-        return StorageWork(pool: platform.pool, disks: disks, pageCache: pageCache, log: log, clock: clock)
+        return StorageWork(pool: platform.pool, disks: disks, log: log, clock: clock)
     }
 }

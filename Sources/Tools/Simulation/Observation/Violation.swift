@@ -160,8 +160,6 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case exactSnapshot = "exact-snapshot"
     /// An object or a local segment is deleted only if the store has its records elsewhere, or they have expired.
     case justifiedDeletion = "justified-deletion"
-    /// After each division of the page cache, the replicas of a broker keep no more than its budgets.
-    case boundedCache = "bounded-cache"
     /// A node makes no file call on an event loop other than `storage`, or with the lock of a partition.
     case noFileCallOnLoop = "no-file-call-on-loop"
     /// No broker is suspected unless a fault can have delayed it.

@@ -8,7 +8,7 @@ extension Invariant {
         case .oneQuorumLeader, .monotonicQuorumEpoch, .oneVote, .sameMetadata, .completeQuorumLeader,
             .onePartitionLeader, .servingLeader, .reportedRecovery, .reportedLoss, .monotonicEpochs, .committedISR,
             .monotonicHighWatermark, .samePrefix, .completeISR, .completeELR, .completeLeader, .servedCommitted,
-            .acknowledgedCommitted, .startsAgain, .keptFiles, .boundedCache, .noFileCallOnLoop, .convergence, .history:
+            .acknowledgedCommitted, .startsAgain, .keptFiles, .noFileCallOnLoop, .convergence, .history:
             true
         case .noFalseVerdict, .boundedVerdicts: checks.contains { $0 is VerdictCheck }
         case .voterSet, .oneVoterChange, .majorityCommits, .usableVoters: has("voters", "rolling")

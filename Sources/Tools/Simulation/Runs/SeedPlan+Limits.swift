@@ -18,16 +18,6 @@ extension SeedPlan {
             replicationFactor: Int16(min(3, self.shape.brokers.count)), settings: settings, discipline: .idempotent)
     }
 
-    /// One seed of two has so little page cache that records are released and read from the disk again.
-    mutating func drawPageCache(_ tree: RandomTree) {
-        var random = tree.generator
-        guard Bool.random(using: &random) else { return }
-        for cache in ["hot", "cold", "tail"] {
-            self.shape.properties["apus.log.cache.\(cache).bytes"] = ["0", "4096", "32768"].randomElement(
-                using: &random)
-        }
-    }
-
     /// One seed of six has client quotas.
     mutating func drawQuotas(_ tree: RandomTree) {
         var random = tree.generator

@@ -137,7 +137,6 @@ package struct SeedPlan: Sendable {
         self.drawRetention(RandomTree(seed: seed).branch("retention"))
         self.drawQuotas(RandomTree(seed: seed).branch("quotas"))
         self.drawShares(RandomTree(seed: seed).branch("shares"))
-        self.drawPageCache(RandomTree(seed: seed).branch("page cache"))
         self.plan.addRepairs(
             RandomTree(seed: seed).branch("repairs"), shape: &self.shape, duration: self.durationMax)
         self.plan.addTampering(

@@ -28,7 +28,6 @@ package final class ClusterWatch {
     private var replicaChanges: [NodeID: Int] = [:]
     /// The nodes that had changed bits at the last look.
     private var rotten: Set<NodeID> = []
-    private var nextCacheChecks: [NodeID: Instant] = [:]
     private var states: [TopicIDPartition: PartitionState] = [:]
     /// The committed records of deleted topics, which must all be there if a topic comes back.
     private var binned: [TopicIDPartition: BatchList] = [:]
@@ -93,7 +92,6 @@ package final class ClusterWatch {
         self.memory.brokerEpochs[node.id] = process.brokerEpoch
         self.lookAtQuorum(of: node.id, process)
         self.lookAtReplicas(of: node.id, process)
-        self.lookAtPageCache(of: node.id, process)
     }
 
     /// Adds an observation of a client.
@@ -120,20 +118,6 @@ package final class ClusterWatch {
         self.memory.quorumLogs[node] = nil
         self.replicaChanges[node] = nil
         self.show(.ended(node))
-    }
-
-    private func lookAtPageCache(of id: NodeID, _ process: Node) {
-        let now = self.cluster.world.now
-        guard now >= self.nextCacheChecks[id] ?? now else { return }
-        self.nextCacheChecks[id] = now + PageCache.divisionInterval
-        for cache in ["hot", "cold", "tail"] {
-            func bytes(_ name: MetricName) -> Double {
-                process.metrics.samples(of: name).first { $0.labels["cache"] == cache }?.value ?? 0
-            }
-            let (kept, budget) = (bytes("apus_log_cache_bytes"), bytes("apus_log_cache_budget_bytes"))
-            guard kept > budget else { continue }
-            self.report(Violation(.boundedCache, "node \(id) keeps \(kept) \(cache) bytes, but may keep \(budget)"))
-        }
     }
 
     // MARK: - The quorum

@@ -1,3 +1,4 @@
+import Core
 import Synchronization
 import System
 import Wire
@@ -57,7 +58,8 @@ final class DiskJournal: Sendable {
     var isFull: Bool { self.hasNoRoom.load(ordering: .relaxed) }
 
     /// Adds batches that were written to a segment to the next commit.
-    func stage(_ pieces: [ByteSlice], at position: Int, of segment: JournaledSegment) throws(FileSystemError) {
+    func stage(_ pieces: SmallArray<ByteSlice>, at position: Int, of segment: JournaledSegment) throws(FileSystemError)
+    {
         try self.withState { state throws(FileSystemError) in
             // The release has flushed them.
             guard !segment.isReleased.load(ordering: .relaxed) else { return }

@@ -56,7 +56,7 @@ final class JournaledSegment: Sendable {
     }
 
     /// Writes `JournalEntry.batches`.
-    func writeEntry(_ pieces: [ByteSlice], at position: Int, to writer: inout ByteWriter) {
+    func writeEntry(_ pieces: SmallArray<ByteSlice>, at position: Int, to writer: inout ByteWriter) {
         let byteCount = pieces.reduce(0) { $0 + $1.count }
         // Batches that have bypassed the journal were flushed with all earlier ones.
         self.cached = (position == self.cached.upperBound ? self.cached.lowerBound : position)..<position + byteCount

@@ -19,7 +19,7 @@ struct LatestAppends {
     }
 
     /// - Parameter startOffset: the log end offset before the append.
-    mutating func add(_ pieces: [ByteSlice], at startOffset: Offset) {
+    mutating func add(_ pieces: SmallArray<ByteSlice>, at startOffset: Offset) {
         for piece in pieces {
             self.pieces.append((startOffset, piece))
             self.byteCount += piece.count

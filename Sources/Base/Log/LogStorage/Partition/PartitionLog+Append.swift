@@ -19,61 +19,55 @@ package struct LeaderBatch: Sendable {
 
 /// The result of an append.
 package struct AppendResult: Hashable, Sendable {
-    /// One outcome per batch, in order; empty for a follower's append.
-    package var outcomes: [AppendOutcome]
     /// The log end offset before and after the append.
     package var previousEndOffset: Offset
     package var logEndOffset: Offset
     /// Whether a segment was rolled. Call `prepareFlush` soon, so that it is flushed to disk.
-    package var rolled: Bool
+    package var rolled = false
+
+    fileprivate init(at endOffset: Offset) {
+        self.previousEndOffset = endOffset
+        self.logEndOffset = endOffset
+    }
 }
 
 extension PartitionLog {
-    /// Appends batches of producers or coordinators.
+    /// Appends a batch of a producer or a coordinator.
     ///
-    /// When it returns, the batches can be read. They survive `kill -9` once `changes` are settled, and a power loss
-    /// after a later flush, or a commit of a durable log. If it throws `storage`, any prefix of the batches may have been written, and
-    /// recovery decides when the log is opened again. Throws `batchTooLarge` without appending anything if a batch is
+    /// When it returns, the batch can be read. It survives `kill -9` once `changes` are settled, and a power loss
+    /// after a later flush, or a commit of a durable log. If it throws `storage`, any prefix of the batch may have been written, and
+    /// recovery decides when the log is opened again. Throws `batchTooLarge` without appending anything if the batch is
     /// larger than a segment.
     ///
     /// - Parameters:
     ///   - transactionVersion: the feature level of the coordinator, for transaction markers.
     ///   - admission: for a producer's batch that begins a transaction.
     package func appendAsLeader(
-        _ batches: [LeaderBatch], leaderEpoch: LeaderEpoch, origin: AppendOrigin = .client,
+        _ batch: LeaderBatch, leaderEpoch: LeaderEpoch, origin: AppendOrigin = .client,
         transactionVersion: Int16 = 0, admission: TransactionAdmission = .notRequired, now: Timestamp
-    ) throws(LogError) -> AppendResult {
-        for batch in batches where batch.header.sizeInBytes > self.configuration.segmentBytes {
+    ) throws(LogError) -> (outcome: AppendOutcome, result: AppendResult) {
+        guard batch.header.sizeInBytes <= self.configuration.segmentBytes else {
             throw LogError(.batchTooLarge, "a batch of \(batch.header.sizeInBytes) bytes exceeds segment.bytes")
         }
         return try self.changing { () throws(LogError) in
-            var result = AppendResult(
-                outcomes: [], previousEndOffset: self.logEndOffset, logEndOffset: self.logEndOffset, rolled: false)
-            result.outcomes.reserveCapacity(batches.count)
-            for batch in batches {
-                var header = batch.header
-                header.baseOffset = result.logEndOffset
-                header.leaderEpoch = leaderEpoch
-                if let outcome = self.producers.obstacle(
-                    to: header, records: batch.records, origin: origin, transactionVersion: transactionVersion,
-                    admission: admission, hasStore: self.configuration.storage != .local)
-                {
-                    result.outcomes.append(outcome)
-                    continue
-                }
-                if try self.active.mustRoll(
-                    before: header, size: header.sizeInBytes, now: now, configuration: self.configuration)
-                {
-                    try self.roll(at: header.baseOffset, now: now)
-                    result.rolled = true
-                }
-                try self.note(header, records: batch.records, after: result.logEndOffset, now: now)
-                try self.write(header, records: batch.records)
-                result.logEndOffset = header.nextOffset
-                result.outcomes.append(.appended(baseOffset: header.baseOffset, lastOffset: header.lastOffset))
+            var result = AppendResult(at: self.logEndOffset)
+            var header = batch.header
+            header.baseOffset = self.logEndOffset
+            header.leaderEpoch = leaderEpoch
+            if let outcome = self.producers.obstacle(
+                to: header, records: batch.records, origin: origin, transactionVersion: transactionVersion,
+                admission: admission, hasStore: self.configuration.storage != .local)
+            {
+                return (outcome, result)
             }
+            result.rolled = try self.active.mustRoll(
+                before: header, size: header.sizeInBytes, now: now, configuration: self.configuration)
+            if result.rolled { try self.roll(at: header.baseOffset, now: now) }
+            try self.note(header, records: batch.records, after: self.logEndOffset, now: now)
+            try self.write(header, records: batch.records)
+            result.logEndOffset = header.nextOffset
             self.advance(to: result.logEndOffset)
-            return result
+            return (.appended(baseOffset: header.baseOffset, lastOffset: header.lastOffset), result)
         }
     }
 
@@ -87,16 +81,15 @@ extension PartitionLog {
     ///   Batches from the first one on that cannot be from this leader are ignored: one of a later epoch, or of an earlier
     ///   epoch than the log has. A leader that was replaced truncates its log and copies the new leader's records while its
     ///   delayed responses still refer to the same part of the file.
-    /// - Parameter isCached: false to write the batches past the page cache; see `gainsByBypass`.
     package func appendAsFollower(
-        _ bytes: ByteSlice, leaderEpoch: LeaderEpoch? = nil, isCached: Bool = true, now: Timestamp
+        _ bytes: ByteSlice, leaderEpoch: LeaderEpoch? = nil, now: Timestamp
     ) throws(LogError) -> AppendResult {
         let startOffset = self.logStartOffset
         let restartOffset = self.changes.isDeferred ? nil : try self.baseOfBatchAroundStart(bytes)
         let base = restartOffset ?? self.logEndOffset
         let (count, gaps) = try self.checkReplicated(bytes, from: base, leaderEpoch: leaderEpoch)
         if count > 0, base < self.logEndOffset { try self.truncateFully(startingAt: base, now: now) }
-        let result = try self.append(replicated: bytes, count: count, gaps: gaps, isCached: isCached, now: now)
+        let result = try self.append(replicated: bytes, count: count, gaps: gaps, now: now)
         _ = try self.advanceLogStart(to: startOffset)
         return result
     }
@@ -123,12 +116,11 @@ extension PartitionLog {
 
     /// Appends the first `count` bytes, which `checkReplicated` has accepted.
     private func append(
-        replicated bytes: ByteSlice, count: Int, gaps: CompactionGaps.Extent, isCached: Bool, now: Timestamp
+        replicated bytes: ByteSlice, count: Int, gaps: CompactionGaps.Extent, now: Timestamp
     ) throws(LogError) -> AppendResult {
         try self.changing { () throws(LogError) in
             try self.noteCopiedGaps(gaps)
-            var result = AppendResult(
-                outcomes: [], previousEndOffset: self.logEndOffset, logEndOffset: self.logEndOffset, rolled: false)
+            var result = AppendResult(at: self.logEndOffset)
             // The first byte that was not passed to `write`.
             var pending = 0
             var position = 0
@@ -137,7 +129,7 @@ extension PartitionLog {
                 if try self.active.mustRoll(
                     before: header, size: header.sizeInBytes, now: now, configuration: self.configuration)
                 {
-                    try self.write(replicated: bytes[pending..<position], isCached: isCached)
+                    try self.write(replicated: bytes[pending..<position])
                     // If there is a gap before the batch, which compaction has left, the new segment begins at the log
                     // end offset if possible.
                     let isNear = header.lastOffset - result.logEndOffset <= Int64(Int32.max)
@@ -152,7 +144,7 @@ extension PartitionLog {
                 result.logEndOffset = header.nextOffset
                 position = end
             }
-            try self.write(replicated: bytes[pending..<count], isCached: isCached)
+            try self.write(replicated: bytes[pending..<count])
             self.advance(to: result.logEndOffset)
             return result
         }
@@ -245,20 +237,15 @@ extension PartitionLog {
 
     /// The header gets memory of its own, because the buffer of a request is never changed.
     private func write(_ header: RecordBatchHeader, records: ByteSlice) throws(LogError) {
-        let isCopied = header.sizeInBytes <= HeldBatches.copiedBytesMax
-        let storage = ByteStorage(capacity: isCopied ? header.sizeInBytes : RecordBatchHeader.size)
-        header.write(to: storage.base)
-        if isCopied {
-            (storage.base + RecordBatchHeader.size).copyMemory(from: records.pointer, byteCount: records.count)
+        var front: (UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0, 0, 0, 0, 0)
+        try withUnsafeMutablePointer(to: &front) { start throws(LogError) in
+            header.write(to: UnsafeMutableRawPointer(start))
+            try self.write(UnsafeRawBufferPointer(start: start, count: RecordBatchHeader.size), records)
         }
-        let own = ByteSlice(storage: storage, start: 0, count: storage.capacity)
-        try self.write(isCopied ? [own] : [own, records], isKept: isCopied)
     }
 
-    private func write(replicated bytes: ByteSlice, isCached: Bool) throws(LogError) {
-        let isCopied = bytes.count <= HeldBatches.copiedBytesMax
-        let piece = isCopied ? bytes.withUnsafeBytes { ByteSlice(copying: $0) } : bytes
-        try self.write([piece], isKept: false, isCached: isCached)
+    private func write(replicated bytes: ByteSlice) throws(LogError) {
+        try self.write(UnsafeRawBufferPointer(start: nil, count: 0), bytes)
     }
 
     private func advance(to endOffset: Offset) {

@@ -9,7 +9,7 @@ package struct LogCommit: Sendable {
         let journal: DiskJournal
         let segment: JournaledSegment
         let position: Int
-        let pieces: [ByteSlice]
+        let pieces: SmallArray<ByteSlice>
     }
 
     fileprivate let offsets: Range<Offset>
@@ -46,10 +46,8 @@ struct CommitState {
     }
 
     var debt = Debt.identity
-    /// The size of the batches that no commit has taken.
+    /// The size of the batches that no commit has taken. Unless there is a debt, the active segment holds them.
     var byteCount = 0
-    /// These batches, unless there is a debt.
-    var pieces: [ByteSlice] = []
     /// The active segment, from its first entry in the journal on.
     var segment: JournaledSegment?
     /// Whether a commit through the journal is in progress.
@@ -58,11 +56,7 @@ struct CommitState {
     var preparedStart: Offset = 0
     var completedStart: Offset = 0
 
-    mutating func owe(_ debt: Debt) {
-        guard debt > self.debt else { return }
-        self.debt = debt
-        self.pieces = []
-    }
+    mutating func owe(_ debt: Debt) { self.debt = max(self.debt, debt) }
 }
 
 extension PartitionLog {
@@ -80,12 +74,6 @@ extension PartitionLog {
     package var needsOwnFlush: Bool {
         let hasJournal = self.configuration.mayJournal && self.journal?.isFull == false
         return self.configuration.isDurable && (self.commits.debt > .none || self.hasNewStart || !hasJournal)
-    }
-
-    /// Whether an append of this size is flushed at once in its segment, so that the page cache serves only its readers.
-    /// The threshold is twice the journal's limit, as a margin for the fixed cost of a direct write.
-    package func gainsByBypass(byteCount: Int) -> Bool {
-        self.configuration.isDurable && byteCount > 2 * DiskJournal.entryBytesMax
     }
 
     private var storesStart: Bool { self.configuration.isDurable && self.configuration.mayJournal }
@@ -115,11 +103,10 @@ extension PartitionLog {
     }
 
     /// Notes batches that were queued for the end of the active segment.
-    func noteUncommitted(_ pieces: [ByteSlice], byteCount: Int) {
+    func noteUncommitted(byteCount: Int) {
         guard self.configuration.isDurable else { return self.commits.owe(.folder) }
         self.commits.byteCount += byteCount
         if self.commits.byteCount > DiskJournal.entryBytesMax { self.commits.owe(.activeSegment) }
-        if self.commits.debt == .none { self.commits.pieces += pieces }
     }
 
     /// Queues the release of the active segment from the journal. It must precede any change of the segment but an append.
@@ -154,7 +141,6 @@ extension PartitionLog {
         }
         self.commits.debt = .none
         self.commits.byteCount = 0
-        self.commits.pieces = []
         if let start { self.commits.preparedStart = start }
     }
 
@@ -171,8 +157,10 @@ extension PartitionLog {
                     baseOffset: active.baseOffset), file: active.log)
         self.commits.segment = segment
         self.commits.isJournaling = true
-        return LogCommit.Entry(
-            journal: journal, segment: segment, position: active.size - exchange(&self.commits.byteCount, with: 0),
-            pieces: exchange(&self.commits.pieces, with: []))
+        let byteCount = exchange(&self.commits.byteCount, with: 0)
+        let position = active.size - byteCount
+        let pieces = active.held.slices(at: position, count: byteCount)
+        precondition(!pieces.isEmpty, "the batches are held until the journal has taken them")
+        return LogCommit.Entry(journal: journal, segment: segment, position: position, pieces: pieces)
     }
 }

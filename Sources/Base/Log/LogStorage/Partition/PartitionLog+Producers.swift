@@ -17,6 +17,7 @@ extension PartitionLog {
     package func highWatermarkAdvanced(to highWatermark: Offset) {
         self.highWatermark = highWatermark
         self.producers.table.highWatermarkAdvanced(to: highWatermark)
+        if self.kept == .uncommitted { self.releaseBatches() }
     }
 
     /// Removes producers whose last timestamp is older than `producer.id.expiration.ms`, once earlier calls show that they

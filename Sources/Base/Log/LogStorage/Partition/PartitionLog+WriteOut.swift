@@ -7,6 +7,8 @@ package struct WriteOutTicket: Sendable {
     package let byteCount: Int
     let offset: Int
     let file: FileSlot
+    /// Whether the records leave the page cache once they are written.
+    let evicts: Bool
 
     /// Blocks until the bytes are written. They survive a power loss only after the next flush.
     ///
@@ -15,7 +17,9 @@ package struct WriteOutTicket: Sendable {
     package func perform() throws(LogError) {
         guard self.byteCount > 0 else { return }
         do {
-            try self.file.file().writeOut(at: Int64(self.offset), count: Int64(self.byteCount))
+            let file = try self.file.file()
+            try file.writeOut(at: Int64(self.offset), count: Int64(self.byteCount))
+            if self.evicts { file.evict(at: Int64(self.offset), count: Int64(self.byteCount)) }
         } catch {
             // The segment may have been deleted meanwhile.
             guard error.errno == ENOENT else { throw LogError(error) }
@@ -31,11 +35,11 @@ extension PartitionLog {
     ///
     /// The last block is left out. The system locks a page while it waits for room in the disk's queue, and the next append
     /// would sleep until then.
-    package func prepareWriteOut() -> WriteOutTicket {
+    package func prepareWriteOut(evicts: Bool = false) -> WriteOutTicket {
         let segment = self.active
         let start = segment.writtenOutSize
         let end = max(start, segment.size - segment.size % self.fileSystem.cacheBlockBytes)
         segment.writtenOutSize = end
-        return WriteOutTicket(byteCount: end - start, offset: start, file: segment.log)
+        return WriteOutTicket(byteCount: end - start, offset: start, file: segment.log, evicts: evicts)
     }
 }

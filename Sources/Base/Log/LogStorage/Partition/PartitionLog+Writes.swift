@@ -13,6 +13,15 @@ extension PartitionLog {
         let changeNumber: Int
     }
 
+    /// The written batches that stay in memory.
+    package enum KeptBatches: Sendable {
+        case none
+        /// The latest ones, for the readers at the end of the log. Their buffer also takes the next appends.
+        case latest
+        /// Also those above the high watermark, which followers have yet to fetch.
+        case uncommitted
+    }
+
     /// From now on, the log only queues the changes of its files. Blocks on the disk to read what appends need.
     package func deferChanges() throws(LogError) {
         precondition(!self.changes.isDeferred, "the changes are deferred once")
@@ -26,13 +35,11 @@ extension PartitionLog {
     /// The size of the batches from `writtenEnd` on.
     package var unwrittenByteCount: Int { self.queuedByteCount - self.writtenByteCount }
 
-    /// Whether the active segment has batches in memory.
-    package var holdsBatches: Bool { !self.active.held.isEmpty }
+    /// The memory of the written batches that the log holds.
+    package var keptByteCount: Int { self.active.held.capacity(below: self.active.writtenSize) }
 
     /// Releases the memory of the batches that have been written.
-    ///
-    /// - Parameter keepsLatest: whether a leader's latest small batches stay for the readers at the end of the log.
-    package func noteWritten(keepsLatest: Bool = false) {
+    package func noteWritten(keeping kept: KeptBatches = .none) {
         let count = self.unwritten.prefix { self.changes.hasPerformed($0.changeNumber) }.count
         for batches in self.unwritten[..<count] {
             let segment = batches.segment
@@ -41,29 +48,42 @@ extension PartitionLog {
             if segment !== self.active, segment.unwrittenByteCount == 0 { segment.held = HeldBatches() }
         }
         self.unwritten.removeFirst(count)
-        self.active.held.release(below: self.active.writtenSize, keepsLatest: keepsLatest)
+        self.kept = kept
+        self.releaseBatches()
     }
 
-    /// Writes the batches that the active segment has just counted as its last ones.
-    ///
-    /// - Parameters:
-    ///   - isKept: see `noteWritten`.
-    ///   - isCached: false if the only piece should bypass the page cache.
-    func write(_ pieces: [ByteSlice], isKept: Bool, isCached: Bool = true) throws(LogError) {
-        let (segment, byteCount) = (self.active, pieces.reduce(0) { $0 + $1.count })
+    /// Releases the written batches that neither readers nor the journal need.
+    func releaseBatches() {
+        let active = self.active
+        let readFrom: Offset? =
+            switch self.kept {
+            case .none: nil
+            case .latest: Offset(.max)
+            case .uncommitted: self.highWatermark
+            }
+        let journalByteCount = self.commits.debt == .none ? self.commits.byteCount : 0
+        active.held.release(below: min(active.writtenSize, active.size - journalByteCount), readFrom: readFrom)
+    }
+
+    /// Writes the two parts of the batches that the active segment has just counted as its last ones.
+    func write(_ front: UnsafeRawBufferPointer, _ back: ByteSlice) throws(LogError) {
+        let (segment, byteCount) = (self.active, front.count + back.count)
         guard byteCount > 0 else { return }
-        var position = segment.size - byteCount
+        let position = segment.size - byteCount
+        guard self.changes.isDeferred else {
+            return try LogError.storage { () throws(FileSystemError) in
+                try self.changes.write([ByteSlice(copying: front), back], to: segment.log, at: position)
+            }
+        }
+        segment.held.append(front, back, at: position, offset: self.logEndOffset)
+        let pieces = segment.held.slices(at: position, count: byteCount)
+        // A log that is not durable must not wait for the disk.
+        let isCached = self.hasReaders || !self.configuration.isDurable
         try LogError.storage { () throws(FileSystemError) in
-            guard isCached else { return try self.changes.writeUncached(pieces[0], to: segment.log, at: position) }
-            try self.changes.write(pieces, to: segment.log, at: position)
+            try self.changes.write(pieces, to: segment.log, at: position, isCached: isCached)
         }
-        guard self.changes.isDeferred else { return }
-        self.noteUncommitted(pieces, byteCount: byteCount)
+        self.noteUncommitted(byteCount: byteCount)
         self.latestAppends?.add(pieces, at: self.logEndOffset)
-        for piece in pieces {
-            segment.held.append(piece, at: position, isKept: isKept)
-            position += piece.count
-        }
         segment.unwrittenByteCount += byteCount
         self.queuedByteCount += byteCount
         self.unwritten.append(

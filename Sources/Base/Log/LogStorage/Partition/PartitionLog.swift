@@ -32,15 +32,15 @@ package final class PartitionLog {
     /// Nil unless the log relies on the object store.
     package internal(set) var storeMark: StoreMark?
 
+    /// If false, the large appends of a durable log bypass the page cache.
+    package var hasReaders = true
+
     /// Takes every change of the files. After `deferChanges`, the owner has them performed.
     package internal(set) var changes = FileChanges.immediate
 
     let cache: OpenFileCache
     /// Ordered by base offset, never empty. The last one is the active segment.
-    var segments: [LogSegment] {
-        didSet { self.blockNumbers.isOutdated = true }
-    }
-    var blockNumbers = BlockNumbers()
+    var segments: [LogSegment]
     var random: SeededRandom
     /// Deleted files with their deletion times.
     var deletions: [PendingDeletion] = []
@@ -59,6 +59,8 @@ package final class PartitionLog {
     /// The number of changes to closed segments other than by compaction, to cancel a concurrent compaction.
     var closedSegmentChanges = 0
     var unwritten: [UnwrittenBatches] = []
+    /// As of the last call of `noteWritten`.
+    var kept = KeptBatches.none
     var commits = CommitState()
     /// That of the log directory; without one, each commit flushes the segment.
     var journal: DiskJournal?

@@ -56,18 +56,4 @@ extension PartitionLog {
             offsets: offset..<max(offset, self.endOffset(ofSegment: indexes[indexes.count - 1])),
             segments: indexes.map { SegmentCheck(ofSegment: $0, in: self, from: offset) })
     }
-
-    /// The first offset and the time of the last batch, if this process has checked it on its way into the log.
-    package var latestAppend: (offset: Offset, time: Timestamp)? {
-        self.active.tail.first(atOrAfter: self.logEndOffset - 1).map { ($0.baseOffset, self.active.modified) }
-    }
-
-    /// The block of the page cache before which a read from `offset` does not begin. Reads no file.
-    package func firstBlock(ofReadFrom offset: Offset) -> Int? {
-        let segment = self.segments[self.segmentIndex(for: offset) ?? 0]
-        let position = LogPosition(
-            offset: offset, segmentBaseOffset: segment.baseOffset, positionInSegment: segment.lookup(offset).positionMin
-        )
-        return self.blocks(from: position, byteCount: 1)?.lowerBound
-    }
 }

@@ -144,7 +144,8 @@ struct SegmentCheck: Sendable {
     }
 }
 
-/// Reads a part of a file from front to back, through a buffer that stays in the processor's cache.
+/// Reads a part of a file from front to back, through a buffer that stays in the processor's cache. A file in memory
+/// needs the buffer only for a header in two pieces.
 struct FileWindow {
     private static let bytesMax = 128 << 10
 
@@ -161,7 +162,8 @@ struct FileWindow {
         self.file = file
         self.end = positions.upperBound
         self.alignment = sparesCache ? OpenFile.blockBytes : 1
-        self.storage = ByteStorage(capacity: min(positions.count, Self.bytesMax) + 2 * self.alignment)
+        let bytesMax = file.isInMemory ? RecordBatchHeader.size : Self.bytesMax
+        self.storage = ByteStorage(capacity: min(positions.count, bytesMax) + 2 * self.alignment)
     }
 
     private var buffer: UnsafeMutableRawPointer {
@@ -170,6 +172,9 @@ struct FileWindow {
 
     /// The bytes from `position` on: at least `count`, unless the window or the file ends before.
     private mutating func bytes(at position: Int, atLeast count: Int) throws(LogError) -> UnsafeRawBufferPointer {
+        if self.file.isInMemory, let piece = (self.file as? HeldFile)?.piece(from: position), piece.count >= count {
+            return UnsafeRawBufferPointer(rebasing: piece.prefix(self.end - position))
+        }
         if position < self.buffered.lowerBound || min(position + count, self.end) > self.buffered.upperBound {
             let start = position - position % self.alignment
             let room = UnsafeMutableRawBufferPointer(

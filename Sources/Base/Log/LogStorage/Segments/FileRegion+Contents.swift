@@ -13,27 +13,30 @@ extension FileRegion {
         }
     }
 
-    /// Less than the size from which the allocator maps fresh pages.
-    private static let copiedPieceBytes = 384 << 10
-
-    /// A copy of the region in memory. Blocks on the disk. Throws `storage` if the file ends before the region.
-    package func copied() throws(LogError) -> FileRegion {
-        var pieces: [ByteSlice] = []
-        for start in stride(from: 0, to: self.count, by: Self.copiedPieceBytes) {
-            let part = self[start..<min(self.count, start + Self.copiedPieceBytes)]
-            let bytes = try part.contents()
-            guard bytes.count == part.count else { throw LogError(.storage, "the log was truncated during a read") }
-            pieces.append(bytes)
-        }
-        return FileRegion(
-            owner: HeldFile(pieces, at: Int(self.offset)), descriptor: -1, offset: self.offset, count: self.count)
+    /// Whether the region is worth a direct read: it is large, and not in the page cache. Makes a file call.
+    package var isCold: Bool {
+        guard self.count >= Self.coldBytesMin, let file = self.owner as? OpenFile else { return false }
+        return !file.isCached(at: self.offset, count: self.count)
     }
 
-    /// Reads the region into the page cache, unless its last byte is there. Blocks on the disk.
-    package func load() {
-        guard let file = self.owner as? OpenFile, !file.isResident(at: self.offset + Int64(self.count - 1)) else {
-            return
+    /// Smaller reads gain from the read-ahead of the system.
+    private static let coldBytesMin = 256 << 10
+
+    /// A copy of the region in memory. Blocks on the disk. Throws `storage` if the file ends before the region.
+    ///
+    /// - Parameter sparesCache: whether to read directly from the disk.
+    package func copied(sparesCache: Bool = false) throws(LogError) -> FileRegion {
+        guard let file = self.owner as? OpenFile else { preconditionFailure("the region does not belong to a file") }
+        let copy = try LogError.storage { () throws(FileSystemError) in
+            try HeldFile(copying: file, at: Int(self.offset), count: self.count, sparesCache: sparesCache)
         }
+        guard let copy else { throw LogError(.storage, "the log was truncated during a read") }
+        return FileRegion(owner: copy, descriptor: -1, offset: self.offset, count: self.count)
+    }
+
+    /// Reads the region into the page cache, unless it is there. Blocks on the disk.
+    package func load() {
+        guard let file = self.owner as? OpenFile, !file.isCached(at: self.offset, count: self.count) else { return }
         file.load(at: self.offset, count: Int64(self.count))
     }
 }

@@ -274,7 +274,7 @@ final class LogSegment {
         try self.offsetIndex.close(through: changes)
         try self.timeIndex.close(through: changes)
         self.tail.removeAll()
-        self.held.release(below: self.writtenSize, keepsLatest: false)
+        self.held.release(below: self.writtenSize)
     }
 
     /// The slots of all files that may exist.

@@ -57,7 +57,7 @@ package struct ShareCoordinators: Sendable {
             // only reads more.
             services.storageWork.perform(on: partition) {
                 do throws(LogError) {
-                    try services.storageWork.flushNow(partition)
+                    try partition.flush()
                 } catch {
                     return log.warn("cannot flush share state", ["partition": name, "error": LogValue("\(error)")])
                 }

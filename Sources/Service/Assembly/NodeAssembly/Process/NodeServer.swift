@@ -83,8 +83,6 @@ package final class NodeServer: Sendable {
         platform.onMetadataThread = { [metadataThread = self.metadataThread] work in _ = metadataThread.submit(work) }
         platform.diskProbes = self.diskProbes
         platform.openFilesMax = descriptors.openFilesMax
-        platform.memoryBytes = configuration.memory.totalBytes
-        platform.freeBytes = { ControlGroups.freeMemory }
         platform.diskPools = self.diskPools
         if let cloud = configuration.cloud { platform.objectStore = try ObjectStore.open(cloud, log: self.log) }
         self.objectStore = platform.objectStore
@@ -193,6 +191,7 @@ package final class NodeServer: Sendable {
         @Sendable func check() {
             _ = control.schedule(after: Self.heapCheckInterval) {
                 defer { check() }
+                if RecycledBlocks.hasFree { pool.submit(RecycledBlocks.trim) }
                 guard trimming.withLock({ $0.isDue(residentBytes: ProcessMetrics.residentBytes) }) else { return }
                 pool.submit {
                     FreedMemory.trim()
