@@ -5,7 +5,7 @@ SWIFT ?= swift
 
 BENCH_PYTHON = .local/bench/bin/python
 
-# The targets that package a program build it first, unless PROGRAM names one. Root often has no Swift, so
+# The targets that package or measure a program build it first, unless PROGRAM names one. Root often has no Swift, so
 # `sudo make install` takes the result of `make release`.
 PROGRAM = $(if $(SUDO_USER),$(wildcard .build/release/apus))
 PACKAGED = $(or $(PROGRAM),.build/release/apus)
@@ -190,12 +190,12 @@ mutants:
 ## make bench-setup  create the Python environment of the benchmarks in .local
 bench-setup:
 	test -x $(BENCH_PYTHON) || python3 -m venv .local/bench
-	.local/bench/bin/pip install --quiet --constraint scripts/readers.txt confluent-kafka pyarrow pyiceberg pyruhvro
+	.local/bench/bin/pip install --quiet --disable-pip-version-check --constraint scripts/readers.txt \
+		"$$(sed -n 's/^confluent-kafka.*==/confluent-kafka==/p' scripts/clients.txt)" pyarrow pyruhvro
 
-## make bench    compare a cluster with Apache Kafka; takes hours
-bench: bench-setup release
-	SWIFT=$(SWIFT) scripts/release.sh transaction-load planning-benchmark
-	$(BENCH_PYTHON) Benchmarks/bench.py
+## make bench    compare with the Apache Kafka in KAFKA_HOME, in under an hour; BENCH_OPTIONS="--only headline" is shorter
+bench: bench-setup $(PACKAGED_BUILD)
+	$(BENCH_PYTHON) Benchmarks/bench.py --apus "$(PACKAGED)" $(BENCH_OPTIONS)
 
 ## make clean    delete build products
 clean:

@@ -102,14 +102,6 @@ func library(_ name: String, pkgConfig: String? = nil, package: String) -> Targe
     .systemLibrary(name: name, pkgConfig: pkgConfig, providers: [.apt([package])])
 }
 
-/// A benchmark of one component.
-func benchmark(_ name: String, in folder: String, _ dependencies: [String]) -> Target {
-    let target = program(name, dependencies)
-    target.exclude = ["README.md"]
-    target.path = "Benchmarks/\(folder)"
-    return target
-}
-
 /// Targets in `Sources/NAME`, with their tests in `Tests/NAME`.
 func room(_ name: String, _ targets: [Target]) -> [Target] {
     for target in targets { target.path = "\(target.isTest ? "Tests" : "Sources")/\(name)/\(target.name)" }
@@ -258,13 +250,7 @@ let tools = room(
         tests("InputReaders", files: ["Corpus"]),
     ])
 
-let benchmarks = [
-    benchmark("planning-benchmark", in: "Planning", ["Controller"]),
-    benchmark("access-benchmark", in: "Access", ["Metadata"]),
-    benchmark("transaction-load", in: "Transactions", ["Client"]),
-]
-
-let targets = cLibraries + base + cluster + node + service + commandLine + tools + benchmarks
+let targets = cLibraries + base + cluster + node + service + commandLine + tools
 
 let products: [Product] = [
     .executable(name: "apus", targets: ["apus"]),

@@ -26,8 +26,7 @@ def woven_files(root: Path, mutants: list[Mutant]) -> dict[str, str]:
 
 def package_files(root: Path) -> set[str]:
     """The files that a build may read, relative to `root`."""
-    found = [path for pattern in ("Package.swift", "Sources/**/*", "Tests/**/*", "Benchmarks/**/*")
-             for path in root.glob(pattern)]
+    found = [path for pattern in ("Package.swift", "Sources/**/*", "Tests/**/*") for path in root.glob(pattern)]
     files = [path.relative_to(root) for path in found if path.is_file()]
     return {str(path) for path in files if not {".build", "__pycache__"} & set(path.parts)}
 

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-FILE_LINES = {"Sources": 600, "Tests": 900, "Benchmarks": 600}
+FILE_LINES = {"Sources": 600, "Tests": 900}
 FUNCTION_LINES = 70
 BANNED_WORDS = {"Manager", "Helper", "Utils", "Util", "Impl", "Base", "Data", "Info", "Common"}
 # Metaphors and synonyms that the names of types do without, each with the word to use.

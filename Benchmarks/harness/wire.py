@@ -1,169 +1,214 @@
-"""Requests and connections without a client library, so that thousands of clients cost less than what they measure."""
+"""Requests that are encoded once and sent many times, so that clients take little CPU from the brokers.
 
-import resource
-import select
+The versions are the last ones with fields of a fixed size.
+"""
+
+import base64
+import functools
+import gzip
+import hashlib
+import hmac
+import os
 import socket
+import ssl
 import struct
 import time
-import zlib
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple, Self
 
-from . import traffic
+from .cluster import HOST, PASSWORD, TIMEOUT_SECONDS, USER
 
-PRODUCE, FETCH, API_VERSIONS = 0, 1, 18
-#: Versions with fixed-size fields that Kafka 4.3 still supports.
-PRODUCE_VERSION, FETCH_VERSION = 7, 11
-
-
-def text(value):
-    encoded = value.encode()
-    return struct.pack(">h", len(encoded)) + encoded
+PRODUCE, FETCH, METADATA, OFFSET_COMMIT, FIND_COORDINATOR, SASL_HANDSHAKE = 0, 1, 3, 8, 10, 17
+DESCRIBE_CONFIGS, SASL_AUTHENTICATE, ALTER_CLIENT_QUOTAS = 32, 36, 49
 
 
-def frame(key, version, body):
-    payload = struct.pack(">hhi", key, version, 0) + text("bench") + body
-    return struct.pack(">i", len(payload)) + payload
+class Batch(NamedTuple):
+    encoded: bytes
+    record_count: int
+    #: Before compression.
+    value_bytes: int
 
 
-def api_versions():
-    return frame(API_VERSIONS, 0, b"")
+def text(value: str) -> bytes:
+    return struct.pack(">h", len(value.encode())) + value.encode()
 
 
-def fetch(topic, partition, offset, wait_ms, session=(0, 0)):
-    """A consumer's fetch. A session with an epoch above 0 is continued, with unchanged partitions."""
-    body = struct.pack(">iiiibii", -1, wait_ms, 1, 50 << 20, 0, *session)
-    if session[1] > 0:
-        return frame(FETCH, FETCH_VERSION, body + struct.pack(">ii", 0, 0) + text(""))
-    wanted = struct.pack(">iiqqi", partition, -1, offset, -1, 1 << 20)
-    body += struct.pack(">i", 1) + text(topic) + struct.pack(">i", 1) + wanted
-    return frame(FETCH, FETCH_VERSION, body + struct.pack(">i", 0) + text(""))
+def array(entries: Sequence[bytes]) -> bytes:
+    return struct.pack(">i", len(entries)) + b"".join(entries)
 
 
-def session_of(response):
-    """The session id in a fetch response, which begins after the correlation id, throttle time and error code."""
-    error, session = struct.unpack_from(">hi", response, 8)
-    return 0 if error else session
+def sized(content: bytes) -> bytes:
+    return struct.pack(">i", len(content)) + content
 
 
-def produce(topic, partition, batch):
-    """A produce request with acks=all."""
-    body = struct.pack(">hhii", -1, -1, 30_000, 1) + text(topic)
-    body += struct.pack(">iii", 1, partition, len(batch)) + batch
-    return frame(PRODUCE, PRODUCE_VERSION, body)
-
-
-def produce_error(response, topic):
-    """The error code in a produce response with one partition."""
-    return struct.unpack_from(">h", response, 4 + 4 + 2 + len(topic) + 4 + 4)[0]
-
-
-def varint(number):
-    number, encoded = number << 1, bytearray()
+def unsigned_varint(number: int) -> bytes:
+    encoded = bytearray()
     while number > 127:
         encoded.append(number & 127 | 128)
         number >>= 7
-    return bytes(encoded) + bytes([number])
+    return bytes([*encoded, number])
 
 
-def record_batch(values, compressed=False, producer=(-1, -1, -1)):
-    """A batch of records without keys. `producer` is the id, the epoch and the first sequence number."""
-    records = bytearray()
-    for index, value in enumerate(values):
-        record = b"\0" + varint(0) + varint(index) + b"\1" + varint(len(value)) + value + varint(0)
-        records += varint(len(record)) + record
-    if compressed:
-        records = gzipped(records)
-    now = int(time.time() * 1000)
-    checked = struct.pack(
-        ">hiqqqhii", 1 if compressed else 0, len(values) - 1, now, now, *producer, len(values)) + records
-    return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c(checked)) + checked
+def varint(number: int) -> bytes:
+    """In the zigzag encoding of Kafka and Avro. The number must not be negative."""
+    return unsigned_varint(number << 1)
 
 
-def gzipped(data):
-    packer = zlib.compressobj(wbits=31)
-    return packer.compress(bytes(data)) + packer.flush()
-
-
-def crc_table():
+@functools.cache
+def crc_table() -> list[int]:
     table = []
-    for byte in range(256):
+    for value in range(256):
         for _ in range(8):
-            byte = byte >> 1 ^ (0x82F63B78 if byte & 1 else 0)
-        table.append(byte)
+            value = value >> 1 ^ (0x82F63B78 if value & 1 else 0)
+        table.append(value)
     return table
 
 
-TABLE = crc_table()
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = TABLE[(crc ^ byte) & 255] ^ crc >> 8
+def crc32c(content: bytes) -> int:
+    crc, table = 0xFFFFFFFF, crc_table()
+    for byte in content:
+        crc = table[(crc ^ byte) & 255] ^ crc >> 8
     return crc ^ 0xFFFFFFFF
 
 
-def leaders(cluster, topic):
-    """The address of each partition's leader."""
-    metadata = traffic.admin(cluster).list_topics(topic, timeout=10)
-    partitions = metadata.topics[topic].partitions
-    brokers = {broker.id: (broker.host, broker.port) for broker in metadata.brokers.values()}
-    return [brokers[partitions[index].leader] for index in range(len(partitions))]
+def batch(values: Sequence[bytes], is_compressed: bool = False) -> Batch:
+    """Its records have no keys."""
+    records = [b"\0\0" + varint(index) + b"\1" + varint(len(value)) + value + b"\0"
+               for index, value in enumerate(values)]
+    body = b"".join(varint(len(record)) + record for record in records)
+    now = int(time.time() * 1000)
+    checked = struct.pack(">hiqqqhii", is_compressed, len(values) - 1, now, now, -1, -1, -1, len(values))
+    checked += gzip.compress(body, 6) if is_compressed else body
+    header = struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c(checked))
+    return Batch(header + checked, len(values), sum(map(len, values)))
+
+
+@functools.cache
+def random_batch(record_count: int, record_bytes: int = 1000) -> Batch:
+    """A disk may write zeros faster than other bytes."""
+    return batch([os.urandom(record_bytes) for _ in range(record_count)])
+
+
+def request(key: int, version: int, body: bytes) -> bytes:
+    return sized(struct.pack(">hhi", key, version, 0) + text("bench") + body)
+
+
+def produce(topic: str, partitions: Sequence[int], records: Batch) -> bytes:
+    """Has the same batch for each partition, with acks=all."""
+    entries = [struct.pack(">i", partition) + sized(records.encoded) for partition in partitions]
+    return request(PRODUCE, 7, struct.pack(">hhi", -1, -1, 60_000) + array([text(topic) + array(entries)]))
+
+
+class RequestError(RuntimeError):
+    """A response has an error code."""
+
+
+def check(what: str, error: int) -> None:
+    if error:
+        raise RequestError(f"{what} failed with the error code {error}")
+
+
+def base_offsets(response: bytes) -> dict[int, int]:
+    """For each partition of a response to `produce`. Fails if one has an error."""
+    start = 4 + 2 + struct.unpack_from(">h", response, 4)[0] + 4
+    offsets = {}
+    for partition, error, offset, _, _ in struct.iter_unpack(">ihqqq", response[start:-4]):
+        check("Produce", error)
+        offsets[partition] = offset
+    return offsets
+
+
+def fetch(topic: str, offsets: dict[int, int]) -> bytes:
+    """With the default limits of Kafka's consumer, and without a session."""
+    entries = [struct.pack(">iiqqi", partition, -1, offset, -1, 1 << 20) for partition, offset in offsets.items()]
+    limits = struct.pack(">iiiibii", -1, 500, 1, 50 << 20, 0, 0, -1)
+    return request(FETCH, 11, limits + array([text(topic) + array(entries)]) + array([]) + text(""))
+
+
+def commit(group: str, topic: str, offset: int) -> bytes:
+    """For partition 0, from a client that is not a member of the group."""
+    partitions = array([struct.pack(">iqi", 0, offset, -1) + text("")])
+    body = text(group) + struct.pack(">i", -1) + text("") + struct.pack(">h", -1) + array([text(topic) + partitions])
+    return request(OFFSET_COMMIT, 7, body)
+
+
+def check_commit(response: bytes) -> None:
+    check("OffsetCommit", int.from_bytes(response[-2:]))
+
+
+def metadata() -> bytes:
+    """Of all topics."""
+    return request(METADATA, 8, struct.pack(">i???", -1, False, False, False))
 
 
 class Connection:
-    """A connection that may have several requests in flight."""
+    """A blocking connection to a broker. With a certificate, it uses TLS and logs in."""
 
-    __slots__ = ("descriptor", "index", "received", "socket", "state")
-
-    def __init__(self, address, index):
-        self.index, self.received, self.state = index, b"", None
-        self.socket = socket.create_connection(address)
+    def __init__(self, port: int, certificate: Path | None = None) -> None:
+        self.socket = socket.create_connection((HOST, port), TIMEOUT_SECONDS)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.descriptor = self.socket.fileno()
+        # Linux then drops received bytes without copying them.
+        self._skip_flags = 0 if certificate else socket.MSG_TRUNC
+        if certificate:
+            self.socket = ssl.create_default_context(cafile=certificate).wrap_socket(self.socket, server_hostname=HOST)
+            self._log_in()
 
-    def send(self, request):
-        self.socket.sendall(request)
-
-    def receive(self):
-        """The responses that are complete, without their lengths."""
-        data = self.socket.recv(65536)
-        if not data:
-            raise RuntimeError("the broker closed a connection")
-        self.received += data
-        responses = []
-        while len(self.received) >= (end := 4 + int.from_bytes(self.received[:4], "big")):
-            responses.append(self.received[4:end])
-            self.received = self.received[end:]
-        return responses
-
-
-class Connections:
-    """Connections that are served by one thread with epoll."""
-
-    def __init__(self, addresses):
-        needed, (soft, hard) = len(addresses) + 100, resource.getrlimit(resource.RLIMIT_NOFILE)
-        if soft < needed:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (min(needed, hard), hard))
-        self.poll = select.epoll()
-        self.by_descriptor = {}
-        self.all = []
-        for index, address in enumerate(addresses):
-            connection = Connection(address, index)
-            self.poll.register(connection.descriptor, select.EPOLLIN)
-            self.by_descriptor[connection.descriptor] = connection
-            self.all.append(connection)
-
-    def responses(self, timeout):
-        """The responses that have arrived, with their connections. Waits up to `timeout` seconds for the first."""
-        for descriptor, _ in self.poll.poll(max(0, timeout)):
-            connection = self.by_descriptor[descriptor]
-            for response in connection.receive():
-                yield connection, response
-
-    def __enter__(self):
+    def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_):
-        self.poll.close()
-        for connection in self.all:
-            connection.socket.close()
+    def __exit__(self, *_: object) -> None:
+        self.socket.close()
+
+    def send(self, encoded: bytes) -> None:
+        self.socket.sendall(encoded)
+
+    def receive(self) -> bytes:
+        """The next response without its header."""
+        return self._read(int.from_bytes(self._read(8)[:4]) - 4)
+
+    def ask(self, encoded: bytes) -> bytes:
+        self.send(encoded)
+        return self.receive()
+
+    def receive_fetched(self, topic: str, scratch: memoryview) -> dict[int, int]:
+        """The bytes of records for each partition in the next response, which is to a `fetch`. Drops the records."""
+        error, _, topic_count = struct.unpack(">12xhii", self._read(22))
+        check("Fetch", error)
+        sizes = {}
+        for _ in range(int.from_bytes(self._read(len(text(topic)) + 4)[-4:]) if topic_count else 0):
+            partition, error, size = struct.unpack(">ih32xi", self._read(42))
+            check("Fetch", error)
+            sizes[partition] = left = max(0, size)
+            while left:
+                left -= self._read_some(scratch[:left], self._skip_flags)
+        return sizes
+
+    def _read(self, count: int) -> bytes:
+        content, filled = memoryview(bytearray(count)), 0
+        while filled < count:
+            filled += self._read_some(content[filled:], 0)
+        return bytes(content)
+
+    def _read_some(self, buffer: memoryview, flags: int) -> int:
+        if count := self.socket.recv_into(buffer, len(buffer), flags):
+            return count
+        raise ConnectionError("the broker has closed a connection")
+
+    def _log_in(self) -> None:
+        """SCRAM-SHA-512, as in RFC 5802."""
+        check("SaslHandshake", int.from_bytes(self.ask(request(SASL_HANDSHAKE, 1, text("SCRAM-SHA-512")))[:2]))
+        first = f"n={USER},r={os.urandom(16).hex()}"
+        challenge = self._authenticate(f"n,,{first}")
+        fields = dict(field.split("=", 1) for field in challenge.split(","))
+        salted = hashlib.pbkdf2_hmac("sha512", PASSWORD.encode(), base64.b64decode(fields["s"]), int(fields["i"]))
+        key, last = hmac.digest(salted, b"Client Key", "sha512"), f"c=biws,r={fields['r']}"
+        signature = hmac.digest(hashlib.sha512(key).digest(), f"{first},{challenge},{last}".encode(), "sha512")
+        proof = bytes(left ^ right for left, right in zip(key, signature, strict=True))
+        self._authenticate(f"{last},p={base64.b64encode(proof).decode()}")
+
+    def _authenticate(self, message: str) -> str:
+        response = self.ask(request(SASL_AUTHENTICATE, 0, sized(message.encode())))
+        error, message_length = struct.unpack_from(">hh", response)
+        check("SaslAuthenticate", error)
+        return response[4 + max(0, message_length) + 4:].decode()

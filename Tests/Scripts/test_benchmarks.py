@@ -1,152 +1,137 @@
-"""The benchmark compares only what is comparable, and a run replaces only the sections that it has measured."""
+"""The benchmark lets its sides take turns, reports their ratios, and survives a measurement that fails."""
 
 import contextlib
 import itertools
 import signal
 import socket
+import struct
 import sys
-from xml.etree import ElementTree
 
 import pytest
 from small_repository import ROOT
 
 sys.path.insert(0, str(ROOT / "Benchmarks"))
 import bench
-from harness import chart, loops, page, silence, wire
-from harness.figures import Backlog, Figure, p99, slowdown
-from harness.plan import Plan
-from harness.sections import SECTIONS
+from harness import catalog, nodes, report, rounds, wire
+from harness.catalog import Measurement, Row
+from harness.cluster import APUS, HOST, KAFKA
 
-PLAN = Plan("quick")
-
-
-def run(origin, ours):
-    return page.Run(PLAN, ours, {}, origin, "Kafka", "a directory")
+ROWS = [row for measurement in catalog.MEASUREMENTS for row in measurement.rows]
 
 
-@pytest.mark.parametrize(("ours", "kafka", "cells"), [
-    (1, 4, ["1 ms", "4 ms", "0.25", "yes"]),
-    (3, 4, ["3 ms", "4 ms", "0.75", "no"]),
-    (8, 4, ["8 ms", "4 ms", "2.00, Kafka is ahead", "no"]),
-    (1, 0, ["1 ms", "0 ms", "Kafka is ahead", "no"]),
-    (1, None, ["1 ms", "-", "-", "ratio unknown"]),
-    (1, Backlog(900), ["1 ms", "900 ms (backlog)", "-", "ratio unknown"]),
-    (Backlog(1), 4, ["1 ms (backlog)", "4 ms", "Kafka is ahead", "no"])])
-def test_a_row_has_a_ratio_only_if_both_sustain_the_rate(ours, kafka, cells):
-    row = Figure("key", "p99", "ms", 0, None, 0.5).row(PLAN, ours, kafka)
-    assert row == ["p99", *cells[:3], "ratio <= 0.5", cells[3]]
+def result(row, ours, theirs):
+    return report.Result(row, [{APUS: {row.figure: one}} | ({row.other: {row.figure: other}} if theirs else {})
+                               for one, other in itertools.zip_longest(ours, theirs)])
 
 
-def test_a_growing_queue_is_a_backlog_and_a_stall_is_not():
-    stall, queue = p99([2.0] * 90 + [3000.0] * 10), p99([30.0 * index for index in range(100)])
-    values = [stall, queue, slowdown(stall, 2), slowdown(queue, 2)]
-    assert [type(value) for value in values] == [float, Backlog, float, Backlog]
+@pytest.fixture
+def session(monkeypatch, tmp_path):
+    monkeypatch.setattr(rounds.os, "sync", lambda: None)
+    monkeypatch.setattr(bench, "interruptions", [])
+    return rounds.Session({}, tmp_path, iter([]), is_quick=True)
 
 
-def test_each_measurement_is_in_one_section():
-    names = [name for section in SECTIONS for name in section.measurements]
-    assert sorted(names) == sorted(name for step in bench.STEPS for name in step)
+def test_there_are_at_most_60_rows_and_eight_of_them_are_the_summary():
+    assert len({row.title for row in ROWS}) == len(ROWS) <= 60
+    assert sorted(row.summary for row in ROWS if row.summary and row.other == KAFKA) == list(range(1, 9))
 
 
-def test_each_row_has_a_name_of_its_own():
-    names = [figure.name.format(p=PLAN) for section in SECTIONS for figure in section.figures]
-    assert len(set(names)) == len(names)
+@pytest.mark.parametrize(("row", "ours", "theirs", "cells", "is_kafka_ahead"), [
+    # The ratio of the medians would be 0.5.
+    (Row("t", "f", "s", ratio_target=0.3), [1, 2, 9], [4, 8, 3], ["2.0 s", "4.0 s", "0.25 (0.25 to 3.0)", "0.3, met"], False),
+    (Row("t", "f", "s", ratio_target=0.3), [8], [4], ["8.0 s", "4.0 s", "2.0 (2.0 to 2.0)", "0.3, missed"], True),
+    (Row("t", "f", "MB/s", ratio_target=2.5), [30], [10], ["30 MB/s", "10 MB/s", "3.0 (3.0 to 3.0)", "2.5, met"], False),
+    (Row("t", "f", "MB/s", ratio_target=2.5), [10], [20], ["10 MB/s", "20 MB/s", "0.50 (0.50 to 0.50)", "2.5, missed"], True),
+    (Row("t", "f", "µs", figure_target=50), [60], [1200], ["60 µs", "1,200 µs", "0.050 (0.050 to 0.050)", "50 µs, missed"], False),
+    (Row("t", "f", "s", "Avro"), [2], [1], ["2.0 s", "1.0 s, Avro", "2.0 (2.0 to 2.0)", ""], False),
+    (Row("t", "f", "s"), [2], [0], ["2.0 s", "0 s", "inf (inf to inf)", ""], True),
+    (Row("t", "f", "s", ratio_target=0.3), [2], [], ["2.0 s", "-", "-", ""], False)])
+def test_a_row_is_the_median_of_its_ratios(row, ours, theirs, cells, is_kafka_ahead):
+    found = result(row, ours, theirs)
+    assert (found.cells(), found.is_kafka_ahead) == (["t", *cells], is_kafka_ahead)
 
 
-def test_a_run_replaces_only_the_sections_that_it_has_measured_whole(tmp_path):
-    path = tmp_path / "results.md"
-    figures = {"start": 1, "growth-lost": 0, "cold-read": 1}
-    page.update(path, run("First", figures), {"start", "idle-cpu", "idle-memory", "growth"})
-    page.update(path, run("Second", figures), {"start", "growth", "cold-read"})
-    assert [(title, text.splitlines()[-1]) for title, text in page.sections_of(path.read_text()).items()] == [
-        ("Start and idle cluster", "First."), ("Reading old records", "Second."), ("Growing a cluster", "Second.")]
+def test_the_summary_names_a_row_outside_of_its_table_in_which_kafka_is_ahead():
+    shown, other = result(Row("shown", "f", "s", summary=1), [1], [2]), result(Row("other", "f", "s"), [3], [2])
+    assert "Kafka is ahead in no row" in " ".join(report.summary([shown], 2)[1].split())
+    _, method, table = report.summary([shown, other], 2)
+    assert 'Kafka is ahead in "other" (2.0 s against 3.0 s).' in " ".join(method.split())
+    assert table.splitlines()[2:] == ["| shown | 1.0 s | 2.0 s | 0.50 (0.50 to 0.50) |"]
 
 
-def test_a_measurement_is_published_at_once_and_a_failure_spares_the_others(monkeypatch):
-    def only_apus(cluster, *_):
-        return {"apus": {}}[cluster]
-
-    monkeypatch.setattr(bench, "warmed", lambda make, *_, **__: contextlib.nullcontext(make()))
-    monkeypatch.setitem(bench.SERIES, bench.names_of(bench.shared.SERIES), [({"latency"}, only_apus), ({"gzip"}, lambda *_: {})])
-    for name in ("measure", "clear", "os.sync", "signal.signal", "signal.setitimer"):
-        monkeypatch.setattr(f"bench.{name}", lambda *_: None)
-    wanted, published = {"start", "latency", "gzip", "growth"}, []
-    pending = {"apus": set(wanted), "kafka": wanted - {"growth"}}
-    bench.measure_all({"apus": (lambda: "apus", {}), "kafka": (lambda: "kafka", {})}, PLAN, pending,
-                      lambda: published.append(wanted.difference(*pending.values())))
-    assert published == [set(), *[{"start"}] * 3, {"start", "gzip"}, {"start", "gzip", "growth"}]
-    assert pending == {"apus": set(), "kafka": {"latency"}}
+def test_the_sides_take_turns_in_alternating_order_and_settle_before_each(session, monkeypatch):
+    events = []
+    monkeypatch.setattr(session, "settle", lambda: events.append("."))
+    sides = {name: lambda name=name: events.append(name) or {"turn": len(events) // 2} for name in "AK"}
+    found = list(session.take_turns(sides, 3))
+    assert "".join(events) == ".A.K.K.A.A.K"
+    assert [(each["A"]["turn"], each["K"]["turn"]) for each in found] == [(1, 2), (4, 3), (5, 6)]
 
 
-@pytest.mark.parametrize("is_swallowed", [False, True])
-@pytest.mark.parametrize("wanted", [{"start", "growth"}, {"latency", "gzip"}])
-def test_a_signal_ends_the_run_although_a_client_hides_its_exception(monkeypatch, wanted, is_swallowed):
-    def client(*_):
+def test_kafka_warms_up_until_its_compiler_is_quiet(session):
+    shares, used, turns = iter([0.5, 0.2, 0.01, 0]), [], []
+
+    class Compiling:
+        name = KAFKA
+        compiler_seconds, total_seconds = staticmethod(lambda: sum(used)), staticmethod(lambda: len(used))
+
+    session.clusters.append(Compiling())
+    session.warm_up({APUS: lambda: turns.append(APUS), KAFKA: lambda: used.append(next(shares))}, 3600)
+    assert (turns, used) == ([APUS], [0.5, 0.2, 0.01])
+
+
+def test_measurements_share_their_stage_until_one_fails(session):
+    stages, failed = [], []
+
+    def measurement(name, turn):
+        return Measurement(name, stage, lambda _: {APUS: turn}, [Row(name, "f", "s")])
+
+    def stage(_):
+        stages.append(list(failed))
+
+    measurements = [measurement("a", dict), measurement("b", lambda: 1 / 0), measurement("c", dict), measurement("d", dict)]
+    assert [each.row.title for each in bench.measure_all(session, measurements, failed)] == ["a", "c", "d"]
+    assert (failed, stages) == (["b"], [[], ["b"]])
+
+
+@pytest.mark.parametrize("is_dropped", [False, True])
+def test_a_signal_ends_the_run_although_a_client_hides_its_exception(session, is_dropped):
+    def turn():
         with contextlib.suppress(KeyboardInterrupt):
             bench.interrupt(signal.SIGTERM, None)
-        if not is_swallowed:
+        if not is_dropped:
             raise SystemError
         return {}
 
-    monkeypatch.setattr(bench, "interruptions", [])
-    monkeypatch.setattr(bench, "measure", client)
-    monkeypatch.setattr(bench, "warmed", lambda *_, **__: contextlib.nullcontext())
-    monkeypatch.setitem(bench.SERIES, bench.names_of(bench.shared.SERIES), [({"latency"}, client), ({"gzip"}, client)])
-    for name in ("clear", "os.sync", "signal.signal", "signal.setitimer"):
-        monkeypatch.setattr(f"bench.{name}", lambda *_: None)
-    pending = {"apus": set(wanted)}
     with pytest.raises(KeyboardInterrupt):
-        bench.measure_all({"apus": (None, {})}, PLAN, pending, lambda: None)
-    assert (bench.interruptions, pending) == ([signal.SIGTERM], {"apus": wanted})
+        next(bench.measure_all(session, [Measurement("a", None, lambda _: {APUS: turn}, [Row("a", "f", "s")])], []))
 
 
-def test_the_published_page_survives_a_run_that_measured_nothing(tmp_path):
-    published, path = (ROOT / "Benchmarks/results.md").read_text(), tmp_path / "results.md"
-    path.write_text(published)
-    page.update(path, run("Failed", {}), set())
-    assert path.read_text() == published
-    assert set(page.sections_of(published)) <= {section.title for section in SECTIONS}
+@pytest.mark.parametrize("options", [["--only", "headline"], ["--quick"], ["--no-kafka"]])
+def test_only_a_whole_run_is_written(monkeypatch, tmp_path, capsys, options):
+    (tmp_path / "libs").mkdir()
+    (tmp_path / "libs/kafka-tools-4.3.1.jar").touch()
+    monkeypatch.setenv("KAFKA_HOME", str(tmp_path))
+    whole = ["--apus", sys.executable, "--output", str(tmp_path / "results.md")]
+    assert bench.parse(whole).measurements == catalog.MEASUREMENTS
+    with pytest.raises(SystemExit):
+        bench.parse(whole + options)
+    assert "--output takes a whole run" in capsys.readouterr().err
 
 
-def test_the_chart_draws_a_backlog_as_a_hollow_point():
-    found = {"latency-1": 10, "median-1": 1, "latency-80": Backlog(1000), "median-80": 600}
-    colour = chart.COLOURS["Apus"]
-    dots = ElementTree.fromstring(chart.svg({"Apus": found, "Kafka": {}})).findall(f"{{*}}circle[@stroke='{colour}']")
-    assert [(int(dot.get("cx")), dot.get("fill")) for dot in dots] == [(chart.LEFT, colour), (chart.RIGHT, "white")] * 2
+def test_a_pause_is_that_of_one_partition():
+    assert nodes.longest_pause([(0, 1, 0), (1, 2, 0), (1, 4, 0), (1, 5, 0), (0, 6, 0), (2, 20, 0)]) == 5
 
 
-@pytest.mark.parametrize(("samples", "longest"), [
-    ({0: 1, 5: 2, 10: 3, 15: None}, 10), ({0: 1, 5: None, 10: 2}, 0), ({0: 1, 80: 1}, 80), ({0: 1, 80: 2, 85: 2}, 5)])
-def test_a_gap_between_samples_counts_only_within_one_sleep(samples, longest):
-    sleeps = loops.Sleeps()
-    for milliseconds, number in samples.items():
-        sleeps.add(milliseconds / 1000, number)
-    assert round(sleeps.longest * 1000) == longest
+def test_a_consumer_counts_the_bytes_that_it_drops_and_finds_an_error():
+    def response(error):
+        partitions = [struct.pack(">ih32x", index, error) + wire.sized(bytes(size)) for index, size in [(3, 5000), (7, 0)]]
+        return wire.sized(bytes(14) + wire.array([wire.text("t") + wire.array(partitions)]))
 
-
-@pytest.mark.parametrize(("state", "function", "number"), [
-    ("D", "folio_wait_bit_common", 7), ("S", "futex_wait", 7), ("S", "ep_poll", None), ("R", "0", None)])
-def test_a_loop_is_blocked_by_a_disk_or_a_lock(tmp_path, state, function, number):
-    (tmp_path / "stat").write_text(f"12 (data-0) {state} 1 12")
-    (tmp_path / "wchan").write_text(function)
-    (tmp_path / "status").write_text("Name:\tdata-0\nvoluntary_ctxt_switches:\t7\nnonvoluntary_ctxt_switches:\t9\n")
-    assert loops.sleep_number(tmp_path) == number
-
-
-def test_responses_that_arrive_together_are_all_counted():
-    with (socket.create_server(("127.0.0.1", 0)) as server, wire.Connections([server.getsockname()]) as connections,
+    with (socket.create_server((HOST, 0)) as server, wire.Connection(server.getsockname()[1]) as connection,
           server.accept()[0] as broker):
-        for sent, responses in [(b"\0\0\0\1a\0\0\0\1b\0\0\0\2c", [b"a", b"b"]), (b"d", [b"cd"])]:
-            broker.sendall(sent)
-            assert [response for _, response in connections.responses(30)] == responses
-
-
-@pytest.mark.parametrize(("name", "figures"), [
-    ("silent", {"silent-zone": 2, "silent-lost": 12}), ("grey", {"grey-peers": 2, "grey-lost": 6}),
-    ("stock-clients", {"stock-producer": 2, "stock-consumer": 3})])
-def test_a_hang_has_the_median_pause_and_all_lost_records(monkeypatch, name, figures):
-    results = itertools.cycle(
-        {"recoveries": [{"seconds": [0, pause]}], "expectations": [{"name": "lost", "actual": 1}],
-         "clients": [{"longestPause": pause + index} for index in range(3)]} for pause in (9, 2, 1))
-    monkeypatch.setattr(silence, "run", lambda *_, **__: next(results))
-    assert figures.items() <= silence.MEASUREMENTS[name](lambda: None, "kafka", Plan("short"), print).items()
+        broker.sendall(response(0) + response(6))
+        scratch = memoryview(bytearray(1000))
+        assert connection.receive_fetched("t", scratch) == {3: 5000, 7: 0}
+        with pytest.raises(wire.RequestError, match="code 6"):
+            connection.receive_fetched("t", scratch)

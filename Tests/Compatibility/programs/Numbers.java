@@ -19,7 +19,7 @@ import org.apache.kafka.connect.source.SourceConnector;
 import org.apache.kafka.connect.source.SourceRecord;
 import org.apache.kafka.connect.source.SourceTask;
 
-/** The connectors of the tests and the benchmark. */
+/** The connectors of the tests. */
 public class Numbers {
     /** Writes the numbers from 0 up to `end`, exclusive, to `topic`. It continues at its stored offset. */
     public static class Source extends SourceConnector {

@@ -1,4 +1,4 @@
-"""Silent and grey nodes as real processes, with stock clients. The times are checked in the simulator and the benchmarks."""
+"""Silent and grey nodes as real processes, with stock clients. The times are checked in the simulator."""
 
 import json
 import shlex
@@ -10,7 +10,7 @@ import pytest
 from cluster import free_port
 from tools import SOURCE_ADDRESS
 
-STOCK_CLIENT = Path(__file__).resolve().parents[3] / "Benchmarks/harness/stock_client.py"
+STOCK_CLIENT = Path(__file__).resolve().parents[1] / "programs/stock_client.py"
 
 # Kafka's timeouts and those of the clients outlast the run, so only the early failover can end a pause before the fault.
 SCENARIO = """\
