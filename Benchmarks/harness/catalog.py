@@ -99,7 +99,7 @@ MEASUREMENTS = [
     Measurement("tls", secured, records.secured_bulk, [
         Row("produce with TLS and SASL: CPU", "cpu", "s/GB", ratio_target=0.28),
         Row("produce with TLS and SASL: rate", "rate", "MB/s"),
-        Row("first read of a backlog with TLS and SASL: CPU", "read-cpu", "s/GB")], rounds=3, warm_up_seconds=40),
+        Row("first read of a backlog with TLS and SASL: CPU", "read-cpu", "s/GB")], rounds=3, warm_up_seconds=30),
     Measurement("start", None, nodes.start, [
         Row("start to the first acknowledged record", "time", "s", summary=8)], rounds=3, warm_up_seconds=0),
     Measurement("many-topics", crowded, nodes.many_topics, [

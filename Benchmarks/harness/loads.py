@@ -120,9 +120,11 @@ class PacedProducer:
         self.producer = Producer({**cluster.client, "enable.idempotence": True, "linger.ms": 1, **(configs or {})})
         #: For each record, its partition, when it was acknowledged, and the seconds that this took.
         self.acknowledged: list[tuple[int, float, float]] = []
+        #: For each partition, when its last acknowledged record was written.
+        self.newest = [0.0] * len(topic.leaders)
         self._value = wire.random_batch(1).encoded[-1000:]
         # The first records wait for connections and for a producer id.
-        self.write(1000, lambda: len({partition for partition, _, _ in self.acknowledged}) == len(topic.leaders))
+        self.write(1000, lambda: all(self.newest))
 
     def write(self, rate: float, is_done: Callable[[], bool]) -> None:
         """Writes `rate` records of 1,000 bytes a second, and then waits for their acknowledgements."""
@@ -153,4 +155,6 @@ class PacedProducer:
     def _delivered(self, error: KafkaError | None, message: Message) -> None:
         if error:
             raise RuntimeError(f"a record for {self.topic.name} failed: {error}")
-        self.acknowledged.append((message.partition() or 0, time.monotonic(), message.latency() or 0))
+        partition, now, latency = message.partition() or 0, time.monotonic(), message.latency() or 0
+        self.acknowledged.append((partition, now, latency))
+        self.newest[partition] = now - latency

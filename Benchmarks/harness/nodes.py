@@ -26,7 +26,7 @@ def start(session: Session) -> Sides:
     return {name: functools.partial(turn, name) for name in session.programs}
 
 
-def rest(session: Session, cluster: Cluster, seconds: int = 3) -> Figures:
+def rest(session: Session, cluster: Cluster, seconds: int = 2) -> Figures:
     """The CPU in percent of a core."""
     meter = Meter(cluster)
     time.sleep(session.size(seconds, 1))
@@ -55,14 +55,13 @@ def kills(cluster: Cluster, others: list[str]) -> Turn:
         producer, node = loads.PacedProducer(cluster, topic, RECONNECTS), next(nodes)
         due = time.monotonic() + 0.5
 
-        def has_recovered() -> bool:
-            """Whether the last records are in all partitions, and were written a second after the kill."""
+        def step() -> bool:
+            """Kills the node when it is due. The records of the second after that must be acknowledged too."""
             if node in cluster.processes and time.monotonic() > due:
                 cluster.kill(node)
-            last = producer.acknowledged[-3 * topics.PARTITIONS:]
-            return len({index for index, moment, taken in last if moment - taken > due + 1}) == topics.PARTITIONS
+            return min(producer.newest) > due + 1
 
-        producer.write(600, has_recovered)
+        producer.write(600, step)
         cluster.launch(node)
         topics.await_replicas(cluster, [topic.name, *others])
         return {"pause": longest_pause(producer.acknowledged)}

@@ -41,7 +41,7 @@ def write_once(cluster: Cluster, batch: wire.Batch, byte_count: int, partitions:
 
 
 def write_to_disk(session: Session, byte_count: int) -> Figures:
-    """Overwrites nothing, and bypasses the page cache."""
+    """Writes a preallocated file in order, past the page cache."""
     path = session.folder / "disk"
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_DIRECT)
     path.unlink()
@@ -57,13 +57,13 @@ def write_to_disk(session: Session, byte_count: int) -> Figures:
 
 
 def bulk(session: Session) -> Sides:
-    size = session.size(GB, 24 * MB)
+    size = session.size(600 * MB, 24 * MB)
     sides = session.on_each(lambda cluster: lambda: write_once(cluster, large_batch(), size, is_read=True))
-    return sides | {DISK: lambda: write_to_disk(session, size)}
+    return sides | {DISK: lambda: write_to_disk(session, NODES * size)}
 
 
 def secured_bulk(session: Session) -> Sides:
-    size = session.size(400 * MB, 12 * MB)
+    size = session.size(300 * MB, 12 * MB)
     return session.on_each(lambda cluster: lambda: write_once(cluster, large_batch(), size, is_read=True))
 
 
@@ -91,7 +91,7 @@ def fetch(session: Session) -> Sides:
             # The kernel may have evicted the pages since the last turn.
             loads.consume(topic, batch, count)
             meter = Meter(cluster)
-            read = sum(loads.consume(topic, batch, count) for _ in range(session.size(10, 1)))
+            read = sum(loads.consume(topic, batch, count) for _ in range(session.size(6, 1)))
             return {"cpu": meter.cpu_seconds() / read * GB}
 
         return turn
@@ -117,7 +117,7 @@ def stream(session: Session) -> Sides:
 
 def small_producers(session: Session) -> Sides:
     """Each sends a record of 100 bytes every 100 ms."""
-    producers, count = session.size(300, 30), session.size(9000, 150)
+    producers, count = session.size(300, 30), session.size(6000, 150)
 
     def prepare(cluster: Cluster) -> Turn:
         topic = session.cleanup.enter_context(topics.temporary(cluster))
