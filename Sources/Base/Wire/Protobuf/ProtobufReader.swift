@@ -1,78 +1,31 @@
-/// Reads the fields of one message. Do not use a reader after it has thrown an error.
-///
-/// Source: protobuf.dev, "Encoding".
+/// Reads the fields of one message as values that share its storage. Do not use a reader after it has thrown an error.
 package struct ProtobufReader {
-    private var reader: ByteReader
+    private let message: ByteSlice
+    private var scanner: ProtobufScanner
 
-    private static let fieldNumbers: ClosedRange<UInt64> = 1...(1 << 29 - 1)
-    /// The limit of Google's parsers.
-    private static let groupDepthMax = 100
-
-    /// A tag with what follows it. The start and the end of a group are tokens of their own.
-    private enum Token {
-        case field(ProtobufField)
-        case groupStart(Int)
-        case groupEnd(Int)
+    package init(_ message: ByteSlice) {
+        self.message = message
+        self.scanner = ProtobufScanner(UnsafeRawBufferPointer(start: message.pointer, count: message.count))
     }
-
-    package init(_ message: ByteSlice) { self.reader = ByteReader(message) }
 
     /// The next field; nil at the end of the message.
     package mutating func next() throws(ProtobufError) -> ProtobufField? {
-        guard self.reader.remaining > 0 else { return nil }
-        switch try self.token() {
-        case .field(let field): return field
-        case .groupStart(let number): return ProtobufField(number, .group(try self.group(number)))
-        case .groupEnd: throw ProtobufError(.unbalancedGroup, at: self.reader.position)
-        }
-    }
-
-    /// Reads up to the end of a group, and returns what is between its two tags.
-    private mutating func group(_ number: Int) throws(ProtobufError) -> ByteSlice {
-        let content = self.reader.rest
-        var open = [number]
-        var size = 0
-        while !open.isEmpty {
-            size = content.count - self.reader.remaining
-            switch try self.token() {
-            case .field: break
-            case .groupStart(let inner):
-                guard open.count < Self.groupDepthMax else { throw ProtobufError(.tooDeep, at: self.reader.position) }
-                open.append(inner)
-            case .groupEnd(let ended):
-                guard open.popLast() == ended else { throw ProtobufError(.unbalancedGroup, at: self.reader.position) }
+        defer { withExtendedLifetime(self.message) {} }
+        guard let field = try self.scanner.next() else { return nil }
+        let value: ProtobufField.Value =
+            switch field.wireType {
+            case .varint: .varint(field.bits)
+            case .fixed64: .fixed64(field.bits)
+            case .fixed32: .fixed32(UInt32(field.bits))
+            case .bytes: .bytes(self.slice(field.content))
+            case .group: .group(self.slice(field.content))
             }
-        }
-        return content[0..<size]
+        return ProtobufField(field.number, value)
     }
 
-    private mutating func token() throws(ProtobufError) -> Token {
-        let start = self.reader.position
-        let token: Token?
-        do throws(DecodeError) {
-            token = try self.tokenOfValidTag()
-        } catch {
-            throw ProtobufError(error.code == .invalidVarint ? .invalidVarint : .truncated, at: error.position)
-        }
-        guard let token else { throw ProtobufError(.invalidTag, at: start) }
-        return token
-    }
-
-    private mutating func tokenOfValidTag() throws(DecodeError) -> Token? {
-        let tag = try self.reader.readUnsignedVarlong()
-        guard Self.fieldNumbers.contains(tag >> 3) else { return nil }
-        let number = Int(tag >> 3)
-        let value: ProtobufField.Value
-        switch tag & 7 {
-        case 0: value = .varint(try self.reader.readUnsignedVarlong())
-        case 1: value = .fixed64(try self.reader.readInteger(UInt64.self).byteSwapped)
-        case 2: value = .bytes(try self.reader.readSlice(count: Int(clamping: try self.reader.readUnsignedVarlong())))
-        case 3: return .groupStart(number)
-        case 4: return .groupEnd(number)
-        case 5: value = .fixed32(try self.reader.readUInt32().byteSwapped)
-        default: return nil
-        }
-        return .field(ProtobufField(number, value))
+    private func slice(_ content: UnsafeRawBufferPointer) -> ByteSlice {
+        let start = content.baseAddress.map { $0 - self.message.pointer } ?? 0
+        return self.message[start..<start + content.count]
     }
 }
 

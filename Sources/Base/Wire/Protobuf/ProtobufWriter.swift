@@ -10,15 +10,7 @@ package struct ProtobufWriter: Sendable {
 
     /// - Parameter number: from 1 to 2^29 - 1, as in all other methods.
     package mutating func write(_ number: Int, _ value: ProtobufField.Value) {
-        let wireType: UInt64 =
-            switch value {
-            case .varint: 0
-            case .fixed64: 1
-            case .bytes: 2
-            case .group: 3
-            case .fixed32: 5
-            }
-        self.varint(UInt64(number) << 3 | wireType)
+        self.varint(UInt64(number) << 3 | UInt64(value.wireType.rawValue))
         self.writeUntagged(value)
         if case .group = value { self.varint(UInt64(number) << 3 | 4) }
     }

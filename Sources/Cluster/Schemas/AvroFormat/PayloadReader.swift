@@ -1,3 +1,5 @@
+import Core
+
 /// Why a payload cannot be read. It has no text, so that a search does not allocate for a damaged record.
 @usableFromInline
 package enum PayloadFault: Error {
@@ -118,16 +120,8 @@ package struct PayloadReader {
 
     mutating func text() throws(PayloadFault) -> UnsafeRawBufferPointer {
         let bytes = try self.sizedBytes()
-        if bytes.isASCII { return bytes }
-        var parser = UTF8.ForwardParser()
-        var iterator = bytes.makeIterator()
-        while true {
-            switch parser.parseScalar(from: &iterator) {
-            case .valid: continue
-            case .emptyInput: return bytes
-            case .error: throw .invalidText
-            }
-        }
+        guard bytes.isUTF8 else { throw .invalidText }
+        return bytes
     }
 
     /// Counts the values of a record or a block before they are read, because they may take no bytes.
@@ -166,8 +160,6 @@ package struct PayloadReader {
 }
 
 extension UnsafeRawBufferPointer {
-    fileprivate var isASCII: Bool { self.reduce(0, |) < 0x80 }
-
     /// Calls `body` with the UTF-8 of the text that has one code point for each byte, which is how JSON shows bytes.
     func withCodePoints<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         if self.isASCII { return body(self) }

@@ -71,8 +71,8 @@ struct Compatibility {
         }
         // A oneof may be deleted as a whole. It survives if the reader has its name or any of its members.
         var oneofs = Set(reader.fields.compactMap(\.oneof))
-        oneofs.formUnion(reader.fields.compactMap { writer.byNumber[$0.number]?.oneof })
-        for field in writer.fields where reader.byNumber[field.number] == nil {
+        oneofs.formUnion(reader.fields.compactMap { writer[number: $0.number]?.oneof })
+        for field in writer.fields where reader[number: field.number] == nil {
             if field.label == .required {
                 self.report(field, of: writer, "the reader lacks this required field of the writer")
             } else if let oneof = field.oneof, oneofs.contains(oneof) {
@@ -82,7 +82,7 @@ struct Compatibility {
         // For each oneof of the reader, the writer's field for the first member that both have.
         var firstMembers: [String: LinkedField] = [:]
         for field in reader.fields {
-            guard let written = writer.byNumber[field.number] else {
+            guard let written = writer[number: field.number] else {
                 if field.label == .required {
                     self.report(field, of: reader, "the reader requires this field, which the writer lacks")
                 }

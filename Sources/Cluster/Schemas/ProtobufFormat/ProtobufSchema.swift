@@ -74,22 +74,15 @@ package struct ProtobufSchema: ParsedSchema {
         return indexes.isEmpty ? nil : MessagePath(indexes)
     }
 
-    package func recordName(of message: MessagePath) -> String? {
-        var messages = self.linked.file.members.messages
-        var name = self.linked.file.package
-        for index in message.indexes {
-            guard messages.indices.contains(index), !messages[index].isImplicit else { return nil }
-            name = name.qualifying(messages[index].name)
-            messages = messages[index].members.messages
-        }
-        return message.indexes.isEmpty ? nil : name
-    }
+    package func recordName(of message: MessagePath) -> String? { self.message(at: message)?.name }
 
     /// The reason for a refusal if the indexes mean another message to a writer that counts the entries of `map<>` fields.
     ///
     /// Confluent's Java deserializer counts the messages that the stored text declares, and so does Apus. Its Python serializer
     /// counts the entries too. Normalizing loses the places of the entries, so any of them may precede a message.
     package func ambiguity(of message: MessagePath) -> String? {
+        // Only a message declares entries.
+        guard message.indexes.count > 1 else { return nil }
         let messages = self.linked.file.members.messages
         guard let earlier = Self.shiftedName(at: message.indexes[...], in: messages, isShifted: false) else {
             return nil
@@ -118,8 +111,17 @@ package struct ProtobufSchema: ParsedSchema {
     )
         throws(SchemaError)
     {
-        var decoder = MessageDecoder(pool: self.makeRecordPool(), style: style, outputStart: writer.bytes.count)
-        try decoder.decode([.bytes(payload)], as: try self.type(at: message), into: &writer)
+        try self.decode(payload, as: message, style: style, reusing: nil, into: &writer)
+    }
+
+    func decode(
+        _ payload: ByteSlice, as message: MessagePath, style: RecordStyle, reusing spares: MessageReader.Spares?,
+        into writer: inout JSONWriter
+    ) throws(SchemaError) {
+        let reader = spares?.take() ?? MessageReader(self.makeRecordPool())
+        defer { withExtendedLifetime(payload) { spares?.keep(reader) } }
+        var decoder = MessageDecoder(reader, style: style, outputStart: writer.bytes.count)
+        try decoder.decode(reader.begin(with: payload), as: try self.type(at: message), into: &writer)
     }
 
     /// Whether a payload fulfils a condition. A path may have declared names and JSON names. An unset field of proto3 has
@@ -129,16 +131,25 @@ package struct ProtobufSchema: ParsedSchema {
     package func holds(_ condition: FieldCondition, in payload: ByteSlice, as message: MessagePath) throws(SchemaError)
         -> Bool
     {
-        let pool = self.makeRecordPool()
+        try self.holds(condition, in: payload, as: message, reusing: nil)
+    }
+
+    func holds(
+        _ condition: FieldCondition, in payload: ByteSlice, as message: MessagePath,
+        reusing spares: MessageReader.Spares?
+    ) throws(SchemaError) -> Bool {
         let type = try self.type(at: message)
+        let reader = spares?.take() ?? MessageReader(self.makeRecordPool())
+        defer { withExtendedLifetime(payload) { spares?.keep(reader) } }
         let isMatch = try condition.holdsAfterAllTests { test throws(SchemaError) in
-            var search = RecordSearch(for: test, pool: pool)
-            return try search.holds(in: payload, as: type)
+            var search = RecordSearch(for: test, reader: reader)
+            return try search.holds(in: reader.begin(with: payload), as: type)
         }
         guard isMatch else { return false }
         // The searches have read only the fields on their paths.
+        var decoder = MessageDecoder(reader, style: .standard)
         var writer = JSONWriter()
-        try self.decode(payload, as: message, style: .standard, into: &writer)
+        try decoder.decode(reader.begin(with: payload), as: type, into: &writer)
         return true
     }
 
@@ -175,7 +186,16 @@ package struct ProtobufSchema: ParsedSchema {
     }
 
     private func message(at path: MessagePath) -> MessageType? {
-        self.recordName(of: path).flatMap { self.linked.types.messages[$0] }
+        guard let first = path.indexes.first, self.linked.topLevel.indices.contains(first) else { return nil }
+        guard path.indexes.count > 1 else { return self.linked.topLevel[first] }
+        var messages = self.linked.file.members.messages
+        var name = self.linked.file.package
+        for index in path.indexes {
+            guard messages.indices.contains(index), !messages[index].isImplicit else { return nil }
+            name = name.qualifying(messages[index].name)
+            messages = messages[index].members.messages
+        }
+        return self.linked.types.messages[name]
     }
 
     private func makeRecordPool() -> TypePool { self.linked.makePool(adding: BuiltInImports.wellKnownTypes) }

@@ -147,7 +147,7 @@ package final class PartSearch: Sendable {
             return try holdsInAvro(searches)
         case .protobuf(let file):
             let (message, payload) = try frame.content(.protobuf)
-            return try file.holds(condition, in: payload, as: message)
+            return try file.holds(condition, in: payload, as: message, reusing: entry.readers)
         case .json(let schema): return try schema.holds(condition, in: frame.content(.json).payload)
         }
     }

@@ -37,6 +37,8 @@ package final class RecordDecoder: Sendable {
         let id: Int32
         let version: VersionKey?
         let schema: AnySchema
+        /// Nil unless the format is Protobuf.
+        let readers: MessageReader.Spares?
     }
 
     private let catalog: SchemaCatalog
@@ -70,11 +72,14 @@ package final class RecordDecoder: Sendable {
         let json = Result { () throws(SchemaError) in
             let entry = try self.entry(for: frame)
             found = entry
-            if case .protobuf(let file) = entry.schema {
-                message = file.recordName(of: try frame.content(.protobuf).message)
-            }
             var writer = JSONWriter()
-            try entry.schema.decode(frame, style: style, into: &writer)
+            if case .protobuf(let file) = entry.schema {
+                let (path, payload) = try frame.content(.protobuf)
+                message = file.recordName(of: path)
+                try file.decode(payload, as: path, style: style, reusing: entry.readers, into: &writer)
+            } else {
+                try entry.schema.decode(frame, style: style, into: &writer)
+            }
             return writer.bytes
         }
         return Decoded(
@@ -102,9 +107,9 @@ package final class RecordDecoder: Sendable {
         let use = Use(name: frame.name, isKey: frame.isKey)
         if let entry = self.known.withLock({ $0[use] }) { return entry }
         let source = try self.find(frame.name, Subject(topic: self.topic, isKey: frame.isKey))
-        let entry = Entry(
-            id: source.key.id, version: source.version,
-            schema: try self.catalog.schema(source.key, in: source.registry))
+        let schema = try self.catalog.schema(source.key, in: source.registry)
+        let readers = schema.format == .protobuf ? MessageReader.Spares() : nil
+        let entry = Entry(id: source.key.id, version: source.version, schema: schema, readers: readers)
         guard self.claim?.covers(source.key, in: source.registry) != false else { return entry }
         self.known.withLock { known in
             if known.count >= Self.knownMax { known = [:] }

@@ -94,7 +94,7 @@ extension MessagePath {
         do {
             let count = Int(try reader.readVarint())
             guard (0...SchemaLimits.depthMax).contains(count) else { return nil }
-            self.init(count == 0 ? [0] : [])
+            self = count == 0 ? .first : MessagePath([])
             for _ in 0..<count { self.indexes.append(Int(try reader.readVarint())) }
         } catch {
             return nil

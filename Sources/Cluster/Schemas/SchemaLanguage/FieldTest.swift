@@ -167,9 +167,11 @@ package struct FieldTest: Sendable {
     }
 
     /// Whether the bytes are JSON and fulfil the condition.
-    package func holds(inJSON bytes: [UInt8]) -> Bool {
+    ///
+    /// - Parameter rest: the part of the path that lies within the bytes; nil for all of it.
+    package func holds(inJSON bytes: [UInt8], at rest: [String]? = nil) -> Bool {
         var isFulfilled = false
-        let isJSON = FieldPath(names: self.path).forEachValue(inJSON: bytes) { reader throws(SyntaxError) in
+        let isJSON = FieldPath(names: rest ?? self.path).forEachValue(inJSON: bytes) { reader throws(SyntaxError) in
             if try self.acceptsNext(&reader) { isFulfilled = true }
         }
         return isJSON && isFulfilled

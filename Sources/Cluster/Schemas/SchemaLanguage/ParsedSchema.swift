@@ -88,7 +88,7 @@ package struct SchemaImport<Schema: Sendable>: Sendable {
 package struct MessagePath: Hashable, Sendable {
     package var indexes: [Int]
 
-    package static var first: MessagePath { MessagePath([0]) }
+    package static let first = MessagePath([0])
 
     package init(_ indexes: [Int]) { self.indexes = indexes }
 }

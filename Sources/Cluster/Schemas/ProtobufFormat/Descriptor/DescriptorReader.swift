@@ -180,18 +180,26 @@ private struct Record {
     }
 
     func integer(_ number: Int) -> Int? {
-        self.values[number]?.last { $0.hasWireType(of: .varint(0)) }.map { Int(ScalarType.int32.integer(of: $0)) }
+        self.varints(number).last.map { Int(ScalarType.int32.integer(of: $0)) }
     }
 
     func integers(_ number: Int) throws(SchemaError) -> [Int] {
-        var values = self.values[number, default: []].filter { $0.hasWireType(of: .varint(0)) }
+        var values = self.varints(number)
         var budget = Budget.values
         do {
-            for packed in self.contents(number) { try ScalarType.int32.unpack(packed, into: &values, &budget) }
+            for packed in self.contents(number) {
+                try packed.withUnsafeBytes { bytes throws(SchemaError) in
+                    try values.append(packed: bytes, of: number, as: .varint, &budget)
+                }
+            }
         } catch {
             throw DescriptorReader.invalid(error.message)
         }
         return values.map { Int(ScalarType.int32.integer(of: $0)) }
+    }
+
+    private func varints(_ number: Int) -> [ProtobufFieldView] {
+        self.values[number, default: []].map(\.view).filter { $0.wireType == .varint }
     }
 
     func contents(_ number: Int) -> [ByteSlice] {
@@ -204,7 +212,7 @@ private struct Record {
 
     func texts(_ number: Int) throws(SchemaError) -> [String] {
         try self.contents(number).map { content throws(SchemaError) in
-            guard let text = ProtobufField.Value.bytes(content).text else {
+            guard let text = String(validating: content.array, as: UTF8.self) else {
                 throw DescriptorReader.invalid("a name is not UTF-8")
             }
             return text

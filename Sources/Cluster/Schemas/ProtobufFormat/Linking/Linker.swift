@@ -4,6 +4,8 @@ import Core
 final class LinkedFile: Sendable {
     let file: ProtoFile
     let types: FileTypes
+    /// The messages outside of other messages, in their order.
+    let topLevel: [MessageType]
     /// The files that it imports publicly, directly or not.
     let exports: [LinkedFile]
     /// All files that it imports, directly or not. The visible ones come first.
@@ -12,6 +14,7 @@ final class LinkedFile: Sendable {
     init(file: ProtoFile, types: FileTypes, exports: [LinkedFile], dependencies: [LinkedFile]) {
         self.file = file
         self.types = types
+        self.topLevel = file.members.messages.compactMap { types.messages[file.package.qualifying($0.name)] }
         self.exports = exports
         self.dependencies = dependencies
     }
@@ -154,7 +157,7 @@ struct Linker {
             let type = self.types.messages[name]
             // If a stored schema uses a number twice, the first field has the number.
             for field in message.fields.reversed() {
-                guard let linked = type?.byNumber[field.number] else { continue }
+                guard let linked = type?[number: field.number] else { continue }
                 self.types.annotations[ObjectIdentifier(linked)] = FieldAnnotations(field, pool: pool)
             }
             self.annotate(message.members, in: name, pool: pool)

@@ -1,4 +1,5 @@
 import Core
+import Wire
 
 /// The types that one file declares, by their full names. Fields refer to types by name, so there are no cycles.
 struct FileTypes: Sendable {
@@ -34,10 +35,13 @@ final class MessageType: Sendable {
     let nestedNames: [String]
     /// In the order of their numbers. If a stored schema uses a number twice, the first field has it.
     let fields: [LinkedField]
-    let byNumber: [Int: LinkedField]
     /// By both the declared names and the JSON names.
     let byName: [ExactText: LinkedField]
     let required: [LinkedField]
+    /// The fields that the readable style shows even if they are unset.
+    let alwaysReadable: [LinkedField]
+    /// The same for the complete style. It follows `includingDefaultValueFields` in Java, which also shows the scalars of proto2.
+    let alwaysComplete: [LinkedField]
     let extensionRanges: NumberRanges
     /// If true, `fields` are the key and the value.
     let isMapEntry: Bool
@@ -49,15 +53,27 @@ final class MessageType: Sendable {
         self.name = name
         self.package = package
         self.nestedNames = message.members.messageNames
-        self.byNumber = Dictionary(declared.map { ($0.number, $0) }) { first, _ in first }
-        self.fields = self.byNumber.values.sorted { $0.number < $1.number }
+        let byNumber = Dictionary(declared.map { ($0.number, $0) }) { first, _ in first }
+        self.fields = byNumber.values.sorted { $0.number < $1.number }
         let names = self.fields.map { (ExactText($0.jsonName), $0) } + self.fields.map { (ExactText($0.name), $0) }
         self.byName = Dictionary(names) { first, _ in first }
         self.required = self.fields.filter { $0.label == .required }
+        self.alwaysReadable = self.fields.filter { $0.isRepeated || !$0.hasPresence }
+        self.alwaysComplete = self.fields.filter {
+            $0.isRepeated || !$0.hasPresence || !isProto3 && $0.kind.scalar != nil && $0.oneof == nil
+        }
         self.extensionRanges = NumberRanges(message.extensionRanges.map(\.numbers))
         self.isMapEntry = message.isValidMapEntry
         self.wellKnown = WellKnownType(name: name, fields: self.fields)
         self.logical = LogicalKind(name: name, fields: self.fields)
+    }
+
+    /// The declared field with a number. Most messages count their fields from 1.
+    @inline(__always)
+    subscript(number number: Int) -> LinkedField? {
+        let isInPlace = number >= 1 && number <= self.fields.count && self.fields[number - 1].number == number
+        let index = isInPlace ? number - 1 : self.fields.partitioningIndex { $0.number >= number }
+        return index < self.fields.count && self.fields[index].number == number ? self.fields[index] : nil
     }
 
     /// The name without the package.
@@ -79,6 +95,7 @@ final class LinkedField: Sendable {
     /// Whether a zero differs from an absent value.
     let hasPresence: Bool
     let isProto3: Bool
+    let encoding: FieldEncoding
 
     /// - Parameter message: nil for an extension.
     init(_ field: Field, of message: Message?, extensionName: String?, isProto3: Bool) {
@@ -94,11 +111,57 @@ final class LinkedField: Sendable {
         let isPlain = isProto3 && field.label == nil && field.oneof == nil && message != nil
         self.hasPresence = field.kind.scalar == nil || !isPlain && message?.isMapEntry != true
         self.isProto3 = isProto3
+        self.encoding = FieldEncoding(field)
     }
 
     var isRepeated: Bool { self.label == .repeated }
 
     var isNullValue: Bool { self.kind == .enumeration && self.typeName == "google.protobuf.NullValue" }
+}
+
+/// How a field occurs in a payload. It has no references, so that reading a value counts none.
+struct FieldEncoding: Sendable {
+    let isInOneof: Bool
+    private let wireType: ProtobufFieldView.WireType
+    private let mayBePacked: Bool
+
+    init(_ field: Field) {
+        self.isInOneof = field.oneof != nil
+        self.wireType = field.kind.scalar?.wireType ?? (field.kind == .group ? .group : .bytes)
+        self.mayBePacked = field.label == .repeated && field.kind.isNumeric
+    }
+
+    /// Adds an occurrence of the field, unpacked. Returns false for another wire type, which counts as an unknown field.
+    @inline(__always)
+    func add(_ value: ProtobufFieldView, to values: inout [ProtobufFieldView], _ budget: inout Budget)
+        throws(SchemaError) -> Bool
+    {
+        if value.wireType == self.wireType {
+            values.append(value)
+            return true
+        }
+        guard self.mayBePacked, value.wireType == .bytes else { return false }
+        try values.append(packed: value.content, of: value.number, as: self.wireType, &budget)
+        return true
+    }
+}
+
+extension [ProtobufFieldView] {
+    /// Appends the elements of a packed field.
+    mutating func append(
+        packed bytes: UnsafeRawBufferPointer, of number: Int, as wireType: ProtobufFieldView.WireType,
+        _ budget: inout Budget
+    ) throws(SchemaError) {
+        var scanner = ProtobufScanner(bytes)
+        while !scanner.isAtEnd {
+            try budget.spend()
+            do {
+                self.append(try scanner.untagged(number, wireType))
+            } catch {
+                throw SchemaError(.invalidData, "a packed field has an incomplete or invalid element")
+            }
+        }
+    }
 }
 
 extension [LinkedField] {

@@ -44,7 +44,9 @@ struct OptionLinker {
         try self.link(&field.options, "Field", in: scope)
         guard let written = field.defaultValue, field.label != .repeated, let scalar = field.kind.scalar else { return }
         if field.kind != .enumeration {
-            field.canonicalDefault = Self.encode(written, as: scalar).map { Self.decode($0, as: scalar) }
+            field.canonicalDefault = Self.encode(written, as: scalar).map { value in
+                withExtendedLifetime(value) { Self.decode(value.view, as: scalar) }
+            }
         } else if case .word(let name) = written,
             self.pool.enumeration(named: field.type.full)?.numbers[ExactText(name)] != nil
         {
@@ -69,8 +71,11 @@ struct OptionLinker {
         }
         var budget = Budget.values
         let known: [Option]
+        let payload = ByteSlice(options.bytes)
+        defer { withExtendedLifetime(payload) {} }
+        let reader = MessageReader(self.pool)
         do {
-            known = try self.decode([.bytes(ByteSlice(options.bytes))], as: type, from: scope, depth: 1, &budget)
+            known = try self.decode(reader.begin(with: payload), in: reader, as: type, from: scope, depth: 1, &budget)
         } catch {
             let code = error.code == .tooLarge ? error.code : .invalidSchema
             throw Position.descriptor.error("invalid options: \(error.message)", code: code)
@@ -148,23 +153,25 @@ struct OptionLinker {
     // MARK: - From bytes
 
     private func decode(
-        _ parts: [ProtobufField.Value], as type: MessageType, from scope: Int, depth: Int, _ budget: inout Budget
+        _ parts: Range<Int>, in reader: MessageReader, as type: MessageType, from scope: Int, depth: Int,
+        _ budget: inout Budget
     ) throws(SchemaError) -> [Option] {
         guard depth <= SchemaLimits.depthMax else { throw SchemaError(.tooLarge, "they are nested too deeply") }
         var options: [Option] = []
-        for slot in try self.pool.slots(of: parts, as: type, &budget) {
+        for slot in try reader.slots(of: parts, as: type, &budget) {
             let field = slot.field
             var values: [OptionValue] = []
             if let scalar = field.kind.scalar {
                 let names = field.kind == .enumeration ? self.enumeration(of: field)?.names : nil
-                values = slot.values.map { value in
+                values = slot.values.map { reader.last(of: $0..<$0 + 1) }.map { value in
                     names?[Int(scalar.integer(of: value))].map(OptionValue.word) ?? Self.decode(value, as: scalar)
                 }
             } else {
                 let nested = try self.pool.message(of: field)
-                for parts in field.isRepeated ? slot.values.map({ [$0] }) : [slot.values] {
+                for parts in field.isRepeated ? slot.values.map({ $0..<$0 + 1 }) : [slot.values] {
                     values.append(
-                        .aggregate(try self.decode(parts, as: nested, from: scope, depth: depth + 1, &budget)))
+                        .aggregate(
+                            try self.decode(parts, in: reader, as: nested, from: scope, depth: depth + 1, &budget)))
                 }
                 // The entries of a map are encoded in any order.
                 if nested.isMapEntry { values = values.sorted(byKey: { ExactText(Self.key(of: $0)) }) }
@@ -194,9 +201,9 @@ struct OptionLinker {
         return .extension(isVisible || isInAggregate ? field.name : "." + field.name)
     }
 
-    private static func decode(_ value: ProtobufField.Value, as scalar: ScalarType) -> OptionValue {
+    private static func decode(_ value: ProtobufFieldView, as scalar: ScalarType) -> OptionValue {
         switch scalar {
-        case .string, .bytes: .string(value.content.array)
+        case .string, .bytes: .string(Array(value.content))
         case .bool: .word(value.bits == 0 ? "false" : "true")
         case .double: .word(value.double.isNaN ? "nan" : value.double.description)
         case .float: .word(value.float.isNaN ? "nan" : value.float.description)

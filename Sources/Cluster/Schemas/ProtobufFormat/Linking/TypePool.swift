@@ -1,7 +1,7 @@
 import Core
 import Wire
 
-/// Finds the types of a file and of all its imports during one operation. The first file that has a name wins.
+/// Finds the types of a file and of all its imports, for one thread at a time. The first file that has a name wins.
 final class TypePool {
     private let files: [FileTypes]
     // The caches keep the cost of a value independent of the number of imports.
@@ -12,17 +12,14 @@ final class TypePool {
     private var annotationsByField: [ObjectIdentifier: FieldAnnotations?] = [:]
     /// A short text can name a type or an option with a long full name many times.
     private var expansionBytesLeft = 16 << 20
-    /// The fields that `slots` has skipped so far.
-    private(set) var unknownFieldCount = 0
-
-    /// The values that a message has for one field.
-    struct Slot {
-        let field: LinkedField
-        /// The elements of a repeated field, the parts of a message that are to be merged, or one scalar.
-        var values: [ProtobufField.Value] = []
-    }
 
     init(_ files: [FileTypes]) { self.files = files }
+
+    /// The number of entries in the caches.
+    var cachedCount: Int {
+        self.messages.count + self.enums.count + self.extensions.count + self.extensionsByName.count
+            + self.annotationsByField.count
+    }
 
     /// Counts the bytes of names that linking has written out.
     func expand(by count: Int) throws(SchemaError) {
@@ -77,7 +74,7 @@ final class TypePool {
 
     /// A field or an extension.
     func field(_ number: Int, of type: MessageType) -> LinkedField? {
-        if let field = type.byNumber[number] { return field }
+        if let field = type[number: number] { return field }
         guard type.extensionRanges.contains(number) else { return nil }
         let key = ExtensionKey(extendee: type.name, number: number)
         if let field = self.extensions[key] { return field }
@@ -101,12 +98,14 @@ final class TypePool {
         return found
     }
 
-    /// The value that a program reads from an unset field.
-    func defaultValue(of field: LinkedField) -> ProtobufField.Value {
-        guard !field.isProto3 else { return field.zero }
-        if let declared = self.annotations(of: field)?.defaultValue { return declared }
-        guard field.kind == .enumeration, let type = self.enumeration(named: field.typeName) else { return field.zero }
-        return .varint(UInt64(truncatingIfNeeded: type.defaultNumber))
+    /// The value that a program reads from an unset field. It is valid as long as the pool.
+    func defaultValue(of field: LinkedField) -> ProtobufFieldView {
+        var value = ProtobufFieldView()
+        guard !field.isProto3 else { return value }
+        if let declared = self.annotations(of: field)?.defaultValue { return declared.view }
+        guard field.kind == .enumeration, let type = self.enumeration(named: field.typeName) else { return value }
+        value.bits = UInt64(truncatingIfNeeded: type.defaultNumber)
+        return value
     }
 
     /// The type of a field as text declares it, with full names and without the label.
@@ -124,102 +123,11 @@ final class TypePool {
         }
         return nil
     }
-
-    /// Reads one level of a message, and returns the fields that are present in the order of their numbers.
-    ///
-    /// - Parameter parts: the occurrences of the message, which are merged.
-    func slots(of parts: [ProtobufField.Value], as type: MessageType, _ budget: inout Budget) throws(SchemaError)
-        -> [Slot]
-    {
-        var slots: [Int: Slot] = [:]
-        var chosen: [String: Int] = [:]
-        for part in parts {
-            var reader = ProtobufReader(part.content)
-            while let next = try Self.next(&reader) {
-                try budget.spend()
-                // A value of another wire type counts as an unknown field.
-                guard let field = self.field(next.number, of: type), field.accepts(next.value) else {
-                    self.unknownFieldCount += 1
-                    continue
-                }
-                if let oneof = field.oneof, let old = chosen.updateValue(field.number, forKey: oneof),
-                    old != field.number
-                {
-                    slots[old] = nil
-                }
-                try slots[field.number, default: Slot(field: field)].add(next.value, &budget)
-            }
-        }
-        return slots.values.filter { !$0.values.isEmpty }.sorted { $0.field.number < $1.field.number }
-    }
-
-    private static func next(_ reader: inout ProtobufReader) throws(SchemaError) -> ProtobufField? {
-        do {
-            return try reader.next()
-        } catch {
-            guard error.code != .tooDeep else {
-                throw SchemaError(.tooLarge, "groups are nested too deeply at byte \(error.position)")
-            }
-            throw SchemaError(.invalidData, error.description)
-        }
-    }
-}
-
-extension TypePool.Slot {
-    fileprivate mutating func add(_ value: ProtobufField.Value, _ budget: inout Budget) throws(SchemaError) {
-        if let scalar = self.field.kind.scalar, !self.field.isRepeated {
-            self.values = self.field.hasPresence || !scalar.isZero(value) ? [value] : []
-        } else if let scalar = self.field.kind.scalar, self.field.kind.isNumeric, case .bytes(let packed) = value {
-            try scalar.unpack(packed, into: &self.values, &budget)
-        } else {
-            self.values.append(value)
-        }
-    }
-}
-
-extension [TypePool.Slot] {
-    /// The slot has no values if the field is absent.
-    func slot(of field: LinkedField) -> TypePool.Slot {
-        self.first { $0.field === field } ?? TypePool.Slot(field: field)
-    }
-
-    /// The value of a singular scalar, or zero if the field is absent.
-    func value(of field: LinkedField) -> ProtobufField.Value { self.slot(of: field).values.last ?? field.zero }
 }
 
 extension LinkedField {
-    /// The value of a field that is absent.
-    var zero: ProtobufField.Value { self.kind.scalar?.zero ?? (self.kind == .group ? .group(.empty) : .bytes(.empty)) }
-
     /// The value of a message or a group with this content.
     func nested(_ bytes: [UInt8]) -> ProtobufField.Value {
         self.kind == .group ? .group(ByteSlice(bytes)) : .bytes(ByteSlice(bytes))
-    }
-
-    func accepts(_ value: ProtobufField.Value) -> Bool {
-        value.hasWireType(of: self.zero)
-            || self.isRepeated && self.kind.isNumeric && value.hasWireType(of: .bytes(.empty))
-    }
-}
-
-extension ScalarType {
-    /// Reads the elements of a packed field of this numeric type.
-    func unpack(_ packed: ByteSlice, into values: inout [ProtobufField.Value], _ budget: inout Budget)
-        throws(SchemaError)
-    {
-        var reader = ByteReader(packed)
-        let zero = self.zero
-        while reader.remaining > 0 {
-            try budget.spend()
-            do throws(DecodeError) {
-                switch zero {
-                case .fixed32: values.append(.fixed32(try reader.readUInt32().byteSwapped))
-                case .fixed64: values.append(.fixed64(try reader.readInteger(UInt64.self).byteSwapped))
-                case .varint, .bytes, .group: values.append(.varint(try reader.readUnsignedVarlong()))
-                }
-            } catch {
-                throw SchemaError(.invalidData, "a packed field has an incomplete or invalid element")
-            }
-        }
     }
 }

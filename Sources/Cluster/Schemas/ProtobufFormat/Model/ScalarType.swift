@@ -1,4 +1,4 @@
-package import Wire
+import Wire
 
 /// The types that have a keyword. The raw values are those of `FieldDescriptorProto.Type`.
 enum ScalarType: Int, CaseIterable, Sendable {
@@ -19,18 +19,17 @@ enum ScalarType: Int, CaseIterable, Sendable {
 
     var isMapKey: Bool { self != .double && self != .float && self != .bytes }
 
-    /// The value of a field that is absent. It also shows the wire type.
-    var zero: ProtobufField.Value {
+    var wireType: ProtobufFieldView.WireType {
         switch self {
-        case .int32, .int64, .uint32, .uint64, .sint32, .sint64, .bool: .varint(0)
-        case .double, .fixed64, .sfixed64: .fixed64(0)
-        case .float, .fixed32, .sfixed32: .fixed32(0)
-        case .string, .bytes: .bytes(.empty)
+        case .int32, .int64, .uint32, .uint64, .sint32, .sint64, .bool: .varint
+        case .double, .fixed64, .sfixed64: .fixed64
+        case .float, .fixed32, .sfixed32: .fixed32
+        case .string, .bytes: .bytes
         }
     }
 
     /// The integer or boolean that a value of this type stands for. Excess bits are dropped, as in all implementations.
-    func integer(of value: ProtobufField.Value) -> Int128 {
+    func integer(of value: ProtobufFieldView) -> Int128 {
         let bits = value.bits
         let low = UInt32(truncatingIfNeeded: bits)
         switch self {
@@ -55,42 +54,18 @@ enum ScalarType: Int, CaseIterable, Sendable {
         case .fixed64, .sfixed64: value = .fixed64(bits)
         case .bool, .double, .float, .string, .bytes: return nil
         }
-        return self.integer(of: value) == integer ? value : nil
+        return self.integer(of: value.view) == integer ? value : nil
     }
 
     /// Whether a field without presence omits the value. Negative zero is kept.
-    func isZero(_ value: ProtobufField.Value) -> Bool { value.content.isEmpty && self.integer(of: value) == 0 }
+    func isZero(_ value: ProtobufFieldView) -> Bool { value.content.isEmpty && self.integer(of: value) == 0 }
 }
 
-extension ProtobufField.Value {
-    /// Zero for a value that has a length.
-    var bits: UInt64 {
-        switch self {
-        case .varint(let bits), .fixed64(let bits): bits
-        case .fixed32(let bits): UInt64(bits)
-        case .bytes, .group: 0
-        }
-    }
-
-    /// Empty for a number.
-    package var content: ByteSlice {
-        switch self {
-        case .bytes(let content), .group(let content): content
-        case .varint, .fixed32, .fixed64: .empty
-        }
-    }
-
+extension ProtobufFieldView {
     /// Nil if the content is not UTF-8.
-    var text: String? { self.content.withUnsafeBytes { String(validating: $0, as: UTF8.self) } }
+    var text: String? { String(validating: self.content, as: UTF8.self) }
 
     var float: Float { Float(bitPattern: UInt32(truncatingIfNeeded: self.bits)) }
 
     var double: Double { Double(bitPattern: self.bits) }
-
-    func hasWireType(of other: ProtobufField.Value) -> Bool {
-        switch (self, other) {
-        case (.varint, .varint), (.fixed32, .fixed32), (.fixed64, .fixed64), (.bytes, .bytes), (.group, .group): true
-        default: false
-        }
-    }
 }

@@ -39,10 +39,11 @@ struct FieldTable {
 
     private func declaredDefault(of field: LinkedField) -> ExactJSON? {
         guard let value = self.pool.annotations(of: field)?.defaultValue else { return nil }
-        var decoder = MessageDecoder(pool: self.pool, style: .standard)
+        let reader = MessageReader(self.pool)
+        var decoder = MessageDecoder(reader, style: .standard)
         var writer = JSONWriter()
         do {
-            try decoder.element([value], of: field, &writer)
+            try decoder.element(reader.add(value.view), of: field, &writer)
             return try ExactJSON(writer.bytes, else: .invalidSchema)
         } catch {
             // A stored schema may have a default that no record can have.

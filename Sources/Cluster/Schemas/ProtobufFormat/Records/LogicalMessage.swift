@@ -6,12 +6,12 @@ struct LogicalMessage {
     private let logical: LogicalKind
     /// They have the shape that `LogicalKind` has checked.
     private let fields: [LinkedField]
-    private let slots: [TypePool.Slot]
+    private let slots: MessageReader.Slots
 
     /// The limit that `google.type.DateTime` sets for an offset from UTC.
     private static let offsetSecondsMax: UInt64 = 18 * 3600
 
-    init?(_ slots: [TypePool.Slot], as type: MessageType) {
+    init?(_ slots: MessageReader.Slots, as type: MessageType) {
         guard let logical = type.logical else { return nil }
         self.logical = logical
         self.fields = type.fields
@@ -23,10 +23,8 @@ struct LogicalMessage {
         let digits: [UInt8]?
         switch self.logical {
         case .date, .timeOfDay, .dateTime: return nil
-        case .binaryDecimal:
-            let unscaled = self.value(0).content.array
-            return unscaled.withUnsafeBytes { test.accepts(.logical(.decimal($0, scale: self.integer(2)))) }
-        case .textDecimal: digits = Self.number(self.value(0).content.array)
+        case .binaryDecimal: return test.accepts(.logical(.decimal(self.value(0).content, scale: self.integer(2))))
+        case .textDecimal: digits = Self.number(Array(self.value(0).content))
         case .money:
             let units = Int64(truncatingIfNeeded: self.value(1).bits)
             digits = SecondsAndNanos(seconds: units, nanos: Int64(self.integer(2))).decimal.map { Array($0.utf8) }
@@ -36,14 +34,12 @@ struct LogicalMessage {
 
     /// Writes a number or ISO 8601 text. Returns false and writes nothing if only an object can show the message: money,
     /// a date without a year, or an invalid value.
-    func write(to writer: inout JSONWriter, pool: TypePool, _ budget: inout Budget) throws(SchemaError) -> Bool {
+    func write(to writer: inout JSONWriter, reader: MessageReader, _ budget: inout Budget) throws(SchemaError) -> Bool {
         switch self.logical {
         case .money: return false
-        case .binaryDecimal:
-            let unscaled = self.value(0).content.array
-            unscaled.withUnsafeBytes { LogicalValue.decimal($0, scale: self.integer(2)).write(to: &writer) }
+        case .binaryDecimal: LogicalValue.decimal(self.value(0).content, scale: self.integer(2)).write(to: &writer)
         case .textDecimal:
-            guard let number = Self.number(self.value(0).content.array) else { return false }
+            guard let number = Self.number(Array(self.value(0).content)) else { return false }
             writer.raw(number)
         case .date:
             guard let date = self.date else { return false }
@@ -52,14 +48,15 @@ struct LogicalMessage {
             guard let clock = self.clock(from: 0) else { return false }
             writer.string(clock)
         case .dateTime:
-            guard let date = self.date, let clock = self.clock(from: 3), let zone = try self.zone(pool: pool, &budget)
+            guard let date = self.date, let clock = self.clock(from: 3),
+                let zone = try self.zone(reader: reader, &budget)
             else { return false }
             writer.string("\(date)T\(clock)\(zone)")
         }
         return true
     }
 
-    private func value(_ index: Int) -> ProtobufField.Value { self.slots.value(of: self.fields[index]) }
+    private func value(_ index: Int) -> ProtobufFieldView { self.slots.value(of: self.fields[index]) }
 
     private func integer(_ index: Int) -> Int { Int(ScalarType.int32.integer(of: self.value(index))) }
 
@@ -78,12 +75,16 @@ struct LogicalMessage {
     }
 
     /// The end of a `DateTime`: `Z`, `+02:00`, `[Europe/Paris]`, or nothing for a local time. Nil if it is invalid.
-    private func zone(pool: TypePool, _ budget: inout Budget) throws(SchemaError) -> String? {
+    private func zone(reader: MessageReader, _ budget: inout Budget) throws(SchemaError) -> String? {
         let offset = self.fields[7]
         let timeZone = self.fields[8]
-        guard let slot = self.slots.last(where: { $0.field === offset || $0.field === timeZone }) else { return "" }
-        guard let type = pool.message(named: slot.field.typeName), let first = type.fields.first else { return nil }
-        let value = try pool.slots(of: slot.values, as: type, &budget).value(of: first)
+        guard let slot = Array(self.slots).last(where: { $0.field === offset || $0.field === timeZone }) else {
+            return ""
+        }
+        guard let type = reader.pool.message(named: slot.field.typeName), let first = type.fields.first else {
+            return nil
+        }
+        let value = try reader.slots(of: slot.values, as: type, &budget).value(of: first)
         if slot.field === timeZone { return value.text.map { "[\($0)]" } }
         let seconds = Int64(truncatingIfNeeded: value.bits)
         guard seconds.magnitude <= Self.offsetSecondsMax, seconds.isMultiple(of: 60) else { return nil }

@@ -5,26 +5,24 @@ import Wire
 ///
 /// Source: protobuf.dev, "ProtoJSON Format".
 struct MessageDecoder {
-    typealias Value = ProtobufField.Value
-    typealias Slot = TypePool.Slot
+    typealias Value = ProtobufFieldView
+    typealias Slots = MessageReader.Slots
 
-    private let pool: TypePool
+    private let reader: MessageReader
     private let style: RecordStyle
     /// The bytes that the writer had before this record.
     private let outputStart: Int
     private var budget = Budget.values
     private var depth = 0
-    /// The fields that the style shows even if they are unset, by the identity of their `MessageType`.
-    private var alwaysShown: [ObjectIdentifier: [LinkedField]] = [:]
 
-    init(pool: TypePool, style: RecordStyle, outputStart: Int = 0) {
-        self.pool = pool
+    init(_ reader: MessageReader, style: RecordStyle, outputStart: Int = 0) {
+        self.reader = reader
         self.style = style
         self.outputStart = outputStart
     }
 
     /// - Parameter parts: the occurrences of the message, which are merged.
-    mutating func decode(_ parts: [Value], as type: MessageType, into writer: inout JSONWriter) throws(SchemaError) {
+    mutating func decode(_ parts: Range<Int>, as type: MessageType, into writer: inout JSONWriter) throws(SchemaError) {
         try self.message(parts, as: type, &writer)
         try self.checkOutput(writer)
     }
@@ -41,15 +39,15 @@ struct MessageDecoder {
 
     /// - Parameter typeURL: is written as the first member, for a message in an `Any`.
     private mutating func message(
-        _ parts: [Value], as type: MessageType, typeURL: String? = nil, _ writer: inout JSONWriter
+        _ parts: Range<Int>, as type: MessageType, typeURL: String? = nil, _ writer: inout JSONWriter
     ) throws(SchemaError) {
         try SchemaLimits.checkRecord(depth: self.depth)
         self.depth += 1
         defer { self.depth -= 1 }
-        let slots = try self.pool.slots(of: parts, as: type, &self.budget)
+        let slots = try self.reader.slots(of: parts, as: type, &self.budget)
         if let wellKnown = type.wellKnown, typeURL == nil { return try self.write(wellKnown, slots, as: type, &writer) }
         if self.style == .readable, typeURL == nil, let logical = LogicalMessage(slots, as: type),
-            try logical.write(to: &writer, pool: self.pool, &self.budget)
+            try logical.write(to: &writer, reader: self.reader, &self.budget)
         {
             return
         }
@@ -62,58 +60,62 @@ struct MessageDecoder {
             writer.key("value")
             try self.write(wellKnown, slots, as: type, &writer)
         } else {
-            for slot in try self.addingDefaults(to: slots, of: type) {
-                try self.checkOutput(writer)
-                writer.key(slot.field.jsonName)
-                try self.field(slot, &writer)
-            }
+            try self.members(slots, of: type, &writer)
         }
         writer.endObject()
     }
 
-    private mutating func addingDefaults(to slots: [Slot], of type: MessageType) throws(SchemaError) -> [Slot] {
-        guard self.style != .standard else { return slots }
-        let present = Set(slots.map(\.field.number))
-        let shown = self.alwaysShown[ObjectIdentifier(type)] ?? type.fields.filter { self.showsDefault(of: $0) }
-        self.alwaysShown[ObjectIdentifier(type)] = shown
-        let absent = shown.filter { !present.contains($0.number) }
-        try self.budget.spend(absent.count)
-        var slots = slots
-        for field in absent {
-            slots.append(Slot(field: field, values: field.isRepeated ? [] : [self.pool.defaultValue(of: field)]))
+    private mutating func members(_ slots: Slots, of type: MessageType, _ writer: inout JSONWriter) throws(SchemaError)
+    {
+        var unset: ArraySlice<LinkedField> = []
+        if self.style != .standard {
+            let shown = self.style == .complete ? type.alwaysComplete : type.alwaysReadable
+            unset = shown.filter { slots.values(of: $0).isEmpty }[...]
+            try self.budget.spend(unset.count)
         }
-        return slots.sorted { $0.field.number < $1.field.number }
+        for slot in slots {
+            while !unset.isEmpty, unset[unset.startIndex].number < slot.field.number {
+                try self.member(nil, of: unset.removeFirst(), &writer)
+            }
+            try self.member(slot.values, of: slot.field, &writer)
+        }
+        for field in unset { try self.member(nil, of: field, &writer) }
     }
 
-    /// The complete style follows `includingDefaultValueFields` in Java, which also shows the unset scalars of proto2.
-    private func showsDefault(of field: LinkedField) -> Bool {
-        if field.isRepeated || !field.hasPresence { return true }
-        return self.style == .complete && !field.isProto3 && field.kind.scalar != nil && field.oneof == nil
+    /// - Parameter values: nil for the default.
+    private mutating func member(_ values: Range<Int>?, of field: LinkedField, _ writer: inout JSONWriter)
+        throws(SchemaError)
+    {
+        try self.checkOutput(writer)
+        writer.key(field.jsonName)
+        let values = values ?? (field.isRepeated ? 0..<0 : self.reader.add(self.reader.pool.defaultValue(of: field)))
+        try self.field(values, of: field, &writer)
     }
 
-    mutating func field(_ slot: Slot, _ writer: inout JSONWriter) throws(SchemaError) {
-        guard slot.field.isRepeated else { return try self.element(slot.values, of: slot.field, &writer) }
-        if let entry = self.pool.entry(of: slot.field) { return try self.map(slot.values, of: entry, &writer) }
+    mutating func field(_ values: Range<Int>, of field: LinkedField, _ writer: inout JSONWriter) throws(SchemaError) {
+        guard field.isRepeated else { return try self.element(values, of: field, &writer) }
+        if let entry = self.reader.pool.entry(of: field) { return try self.map(values, of: entry, &writer) }
         writer.beginArray()
-        for value in slot.values { try self.element([value], of: slot.field, &writer) }
+        for index in values { try self.element(index..<index + 1, of: field, &writer) }
         writer.endArray()
     }
 
     /// The last entry of a key wins, and takes the place of the first.
-    private mutating func map(_ entries: [Value], of type: MessageType, _ writer: inout JSONWriter) throws(SchemaError)
+    private mutating func map(_ entries: Range<Int>, of type: MessageType, _ writer: inout JSONWriter)
+        throws(SchemaError)
     {
         var keys: [ExactText] = []
-        var values: [ExactText: [Value]] = [:]
+        var values: [ExactText: Range<Int>] = [:]
         for entry in entries {
-            let slots = try self.pool.slots(of: [entry], as: type, &self.budget)
+            let slots = try self.reader.slots(of: entry..<entry + 1, as: type, &self.budget)
             let key = ExactText(try Self.key(slots.value(of: type.fields[0]), of: type.fields[0]))
-            if values.updateValue(slots.slot(of: type.fields[1]).values, forKey: key) == nil { keys.append(key) }
+            if values.updateValue(slots.values(of: type.fields[1]), forKey: key) == nil { keys.append(key) }
         }
         writer.beginObject()
         for key in keys {
             try self.checkOutput(writer, adding: key.text.utf8.count)
             writer.key(key.text)
-            try self.element(values[key] ?? [], of: type.fields[1], &writer)
+            try self.element(values[key] ?? 0..<0, of: type.fields[1], &writer)
         }
         writer.endObject()
     }
@@ -127,27 +129,30 @@ struct MessageDecoder {
     }
 
     /// - Parameter values: one scalar, the parts of one message, or none for the default.
-    mutating func element(_ values: [Value], of field: LinkedField, _ writer: inout JSONWriter)
+    mutating func element(_ values: Range<Int>, of field: LinkedField, _ writer: inout JSONWriter)
         throws(SchemaError)
     {
         try self.checkOutput(writer)
         guard let scalar = field.kind.scalar else {
-            return try self.message(values, as: try self.pool.message(of: field), &writer)
+            return try self.message(values, as: try self.reader.pool.message(of: field), &writer)
         }
-        let value = values.last ?? scalar.zero
+        let value = self.reader.last(of: values)
         try self.checkOutput(writer, adding: value.content.count)
         switch scalar {
+        case .string where value.content.isUTF8: writer.string(utf8: value.content)
         case .string: writer.string(try Self.text(value, of: field))
         case .bytes: Self.base64(value, &writer)
         case .bool: writer.boolean(value.bits != 0)
         case .double: writer.floatingPoint(value.double)
         case .float: writer.floatingPoint(value.float)
-        case .int64, .uint64, .sint64, .fixed64, .sfixed64: writer.string(String(scalar.integer(of: value)))
+        case .uint64, .fixed64: writer.string(String(value.bits))
+        case .int64, .sint64, .sfixed64: writer.quotedInteger(Int64(truncatingIfNeeded: scalar.integer(of: value)))
         case .int32, .uint32, .sint32, .fixed32, .sfixed32:
-            let number = Int(scalar.integer(of: value))
+            let number = Int(truncatingIfNeeded: scalar.integer(of: value))
             if field.isNullValue {
                 writer.null()
-            } else if field.kind == .enumeration, let name = self.pool.enumeration(named: field.typeName)?.names[number]
+            } else if field.kind == .enumeration,
+                let name = self.reader.pool.enumeration(named: field.typeName)?.names[number]
             {
                 writer.string(name)
             } else {
@@ -161,27 +166,30 @@ struct MessageDecoder {
         guard !field.isProto3 else {
             throw SchemaError(.invalidData, "the field '\(field.name.excerpt)' is not UTF-8")
         }
-        return String(decoding: value.content.array, as: UTF8.self)
+        return String(decoding: value.content, as: UTF8.self)
     }
 
     private static func base64(_ value: Value, _ writer: inout JSONWriter) {
-        Base64.encode(value.content.array).withUnsafeBytes { writer.string(utf8: $0) }
+        Base64.encode(Array(value.content)).withUnsafeBytes { writer.string(utf8: $0) }
     }
 
     // MARK: - Well-known types
 
     private mutating func write(
-        _ wellKnown: WellKnownType, _ slots: [Slot], as type: MessageType, _ writer: inout JSONWriter
+        _ wellKnown: WellKnownType, _ slots: Slots, as type: MessageType, _ writer: inout JSONWriter
     ) throws(SchemaError) {
         switch wellKnown {
-        case .singleField: try self.field(slots.slot(of: type.fields[0]), &writer)
-        case .value: if let slot = slots.last { try self.field(slot, &writer) } else { writer.null() }
+        case .singleField: try self.field(slots.values(of: type.fields[0]), of: type.fields[0], &writer)
+        case .value:
+            guard let slot = Array(slots).last else { return writer.null() }
+            try self.field(slot.values, of: slot.field, &writer)
         case .any:
             let typeURL = try Self.text(slots.value(of: type.fields[0]), of: type.fields[0])
-            try self.any(typeURL, slots.value(of: type.fields[1]), &writer)
+            try self.any(typeURL, slots.values(of: type.fields[1]), &writer)
         case .fieldMask:
             var paths: [String] = []
-            for path in slots.slot(of: type.fields[0]).values {
+            for index in slots.values(of: type.fields[0]) {
+                let path = self.reader.last(of: index..<index + 1)
                 paths.append(try Self.text(path, of: type.fields[0]).camelCased(startsUpper: false))
             }
             writer.string(paths.joined(separator: ","))
@@ -196,10 +204,12 @@ struct MessageDecoder {
         }
     }
 
-    private mutating func any(_ typeURL: String, _ value: Value, _ writer: inout JSONWriter) throws(SchemaError) {
-        if let type = self.pool.message(at: typeURL) {
-            return try self.message([value], as: type, typeURL: typeURL, &writer)
+    private mutating func any(_ typeURL: String, _ content: Range<Int>, _ writer: inout JSONWriter) throws(SchemaError)
+    {
+        if let type = self.reader.pool.message(at: typeURL) {
+            return try self.message(content, as: type, typeURL: typeURL, &writer)
         }
+        let value = self.reader.last(of: content)
         try self.checkOutput(writer, adding: typeURL.utf8.count + value.content.count)
         writer.beginObject()
         if !typeURL.isEmpty || !value.content.isEmpty {

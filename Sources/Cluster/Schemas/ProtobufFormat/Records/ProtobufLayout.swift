@@ -8,14 +8,15 @@ package final class ProtobufLayout {
     /// By the `source` of a member.
     package private(set) var rules: [Rule] = []
     private let pool: TypePool
+    private let reader: MessageReader
     private var indexes: [ObjectIdentifier: Int] = [:]
     /// The messages whose members are not listed yet. A chain of messages can be too long for a recursion.
     private var unlisted: [(index: Int, message: MessageType)] = []
 
     /// How the values of one field are read.
     package final class Rule {
-        /// The value of an unset field.
-        package let defaultValue: ProtobufField.Value
+        /// The value of an unset field. It is valid as long as the layout.
+        package let defaultValue: ProtobufFieldView
         fileprivate let field: LinkedField
         private let symbols: [Int: String]
 
@@ -32,25 +33,19 @@ package final class ProtobufLayout {
         package var isNullable: Bool { self.field.hasPresence && !self.field.isRepeated }
 
         /// Adds an occurrence of the field, unpacked. Returns false for another wire type, which counts as an unknown field.
-        package func add(_ value: ProtobufField.Value, to values: inout [ProtobufField.Value], _ budget: inout Budget)
+        package func add(_ value: ProtobufFieldView, to values: inout [ProtobufFieldView], _ budget: inout Budget)
             throws(SchemaError) -> Bool
         {
-            guard self.field.accepts(value) else { return false }
-            if case .bytes(let packed) = value, self.field.kind.isNumeric, let scalar = self.field.kind.scalar {
-                try scalar.unpack(packed, into: &values, &budget)
-            } else {
-                values.append(value)
-            }
-            return true
+            try self.field.encoding.add(value, to: &values, &budget)
         }
 
         /// The integer or the boolean that a value stands for, or the bits of a floating-point number.
-        package func integer(of value: ProtobufField.Value) -> Int128 {
+        package func integer(of value: ProtobufFieldView) -> Int128 {
             self.field.kind.scalar?.integer(of: value) ?? 0
         }
 
         /// The name of a value of an enum, or the digits of an unknown value.
-        package func symbol(of value: ProtobufField.Value) -> String {
+        package func symbol(of value: ProtobufFieldView) -> String {
             let number = Int(ScalarType.int32.integer(of: value))
             return self.symbols[number] ?? String(number)
         }
@@ -58,6 +53,7 @@ package final class ProtobufLayout {
 
     init(of root: MessageType, pool: TypePool) throws(SchemaError) {
         self.pool = pool
+        self.reader = MessageReader(pool)
         _ = self.index(of: root, as: .record)
         while let next = self.unlisted.popLast() {
             for field in next.message.fields {
@@ -68,19 +64,24 @@ package final class ProtobufLayout {
     }
 
     /// Writes the occurrences of a member as readable JSON. Returns false if that leaves out unknown fields.
-    package func write(_ values: [ProtobufField.Value], of member: ValueType.Member, into writer: inout JSONWriter)
+    package func write(
+        _ occurrences: ArraySlice<ProtobufFieldView>, of member: ValueType.Member, into writer: inout JSONWriter
+    )
         throws(SchemaError) -> Bool
     {
-        let unknownCount = self.pool.unknownFieldCount
-        var decoder = MessageDecoder(pool: self.pool, style: .readable, outputStart: writer.bytes.count)
+        let unknownCount = self.reader.unknownFieldCount
+        let values = self.reader.begin(with: occurrences)
+        // A translator has many layouts, which must not keep the memory of a large value.
+        defer { _ = self.reader.begin(with: EmptyCollection()) }
+        var decoder = MessageDecoder(self.reader, style: .readable, outputStart: writer.bytes.count)
         let field = self.rules[member.source].field
         let kind = self.types[member.type].kind
         if kind == .list || kind == .map {
-            try decoder.field(TypePool.Slot(field: field, values: values), &writer)
+            try decoder.field(values, of: field, &writer)
         } else {
             try decoder.element(values, of: field, &writer)
         }
-        return self.pool.unknownFieldCount == unknownCount
+        return self.reader.unknownFieldCount == unknownCount
     }
 
     private func member(_ field: LinkedField, of message: MessageType) throws(SchemaError) -> ValueType.Member {

@@ -87,7 +87,9 @@ struct RecordEncoder {
     {
         guard field.isRepeated else {
             let encoded = try self.element(value, of: field)
-            if field.hasPresence || field.kind.scalar?.isZero(encoded) != true { writer.write(field.number, encoded) }
+            if field.hasPresence || field.kind.scalar?.isZero(encoded.view) != true {
+                writer.write(field.number, encoded)
+            }
             return try Self.checkOutput(writer)
         }
         if let entry = self.pool.entry(of: field) { return try self.map(value, for: field, entry: entry, &writer) }
@@ -199,10 +201,11 @@ struct RecordEncoder {
             content = try self.message(inner, as: type)
             self.path.removeLast()
         } else {
-            guard members.count == 1, let bytes = value["value"].flatMap(ScalarType.bytes.value(ofJSON:)) else {
+            guard members.count == 1, case .bytes(let bytes)? = value["value"].flatMap(ScalarType.bytes.value(ofJSON:))
+            else {
                 throw self.invalid("the type '\(typeURL.excerpt)' is unknown, so it needs a Base64 value")
             }
-            content = bytes.content.array
+            content = bytes.array
         }
         if !typeURL.isEmpty { writer.write(1, text: typeURL) }
         if !content.isEmpty { writer.write(2, bytes: content) }

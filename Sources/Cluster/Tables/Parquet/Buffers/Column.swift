@@ -1,3 +1,5 @@
+import Core
+
 /// One field of a `RowBuffer`.
 ///
 /// A setter writes to the current parent: the open row, the struct that was opened in it, or the last element of a list
@@ -89,7 +91,7 @@ package final class Column {
     /// Sets a string, a binary or a fixed. Throws `invalidValue` for invalid UTF-8 or a wrong length.
     package func setBytes(_ bytes: UnsafeRawBufferPointer) throws(ParquetError) {
         let width = self.values.width
-        if self.isText, !Self.isUTF8(bytes) {
+        if self.isText, !bytes.isUTF8 {
             throw self.field.failure(.invalidValue, "cannot hold a string that is not UTF-8")
         }
         guard width == 0 || width == bytes.count else {
@@ -189,21 +191,5 @@ package final class Column {
         }
         guard let owner = self.index(of: row, in: parent) else { return nil }
         return node.range(within: owner..<owner + 1).first
-    }
-
-    private static func isUTF8(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        var bits: UInt64 = 0
-        var position = 0
-        while position + 8 <= bytes.count {
-            bits |= bytes.loadUnaligned(fromByteOffset: position, as: UInt64.self)
-            position += 8
-        }
-        if position > 0 {
-            bits |= bytes.loadUnaligned(fromByteOffset: bytes.count - 8, as: UInt64.self)
-        } else {
-            for byte in bytes { bits |= UInt64(byte) }
-        }
-        if bits & 0x8080_8080_8080_8080 == 0 { return true }
-        return !transcode(bytes.makeIterator(), from: UTF8.self, to: UTF32.self, stoppingOnError: true, into: { _ in })
     }
 }

@@ -5,7 +5,7 @@ import Wire
 /// Reads one payload of Protobuf into the open row. A field may occur often and anywhere in its message, so the occurrences
 /// are collected before a column is set.
 struct ProtobufRow {
-    private typealias Value = ProtobufField.Value
+    private typealias Value = ProtobufFieldView
 
     private let layout: ProtobufLayout
     private var budget = Budget.values
@@ -16,7 +16,8 @@ struct ProtobufRow {
     init(_ layout: ProtobufLayout) { self.layout = layout }
 
     mutating func read(_ payload: ByteSlice, root: Step, _ tally: inout RowTally) throws {
-        root.occurrences.append(.bytes(payload))
+        defer { withExtendedLifetime(payload) {} }
+        root.occurrences.append(ProtobufField.Value.bytes(payload).view)
         defer { root.occurrences.removeAll(keepingCapacity: true) }
         try self.message(root.occurrences[...], root, &tally)
     }
@@ -32,14 +33,14 @@ struct ProtobufRow {
         case .unsignedLong: try step.column?.setDecimal(rule.integer(of: last))
         case .float: step.set(float: Float(bitPattern: UInt32(truncatingIfNeeded: rule.integer(of: last))))
         case .double: step.set(double: Double(bitPattern: UInt64(truncatingIfNeeded: rule.integer(of: last))))
-        case .string, .bytes: try last.content.withUnsafeBytes { try step.set(bytes: $0) }
+        case .string, .bytes: try step.set(bytes: last.content)
         case .enumeration: try step.set(text: rule.symbol(of: last), &tally)
         case .record, .optional, .instant: try self.message(values, step, &tally)
         case .map: try self.map(values, step, &tally)
         case .null, .date, .time, .localInstant, .union: preconditionFailure("Protobuf has no \(step.kind)")
         case .decimal, .text, .json:
             var writer = JSONWriter()
-            let isComplete = try self.layout.write(Array(values), of: step.member, into: &writer)
+            let isComplete = try self.layout.write(values, of: step.member, into: &writer)
             if !isComplete { tally.needsRawValue = true }
             try step.set(json: writer.bytes, &tally)
         case .list:
@@ -77,14 +78,14 @@ struct ProtobufRow {
 
     /// The last entry of a key wins.
     private mutating func map(_ entries: ArraySlice<Value>, _ step: Step, _ tally: inout RowTally) throws {
-        var latest: [Value: Int] = [:]
+        var latest: [ProtobufField.Value: Int] = [:]
         let field = step.children[0]
         for index in entries.indices {
             defer { Self.clear(step) }
             try self.collect(entries[index...index], step, &tally)
-            let text: Value = field.occurrences.last ?? Value.bytes(.empty)
-            let number = Value.varint(UInt64(bitPattern: self.integer(of: field)))
-            latest[field.kind == .string ? text : number] = index
+            let last = field.occurrences.last ?? Value()
+            let number = UInt64(bitPattern: self.integer(of: field))
+            latest[field.kind == .string ? .bytes(ByteSlice(copying: last.content)) : .varint(number)] = index
         }
         step.open()
         for index in latest.values.sorted() {
@@ -97,11 +98,11 @@ struct ProtobufRow {
         let rules = self.layout.rules
         var chosen: [String: Step] = [:]
         for part in parts {
-            var reader = ProtobufReader(part.content)
-            while let next = try reader.next() {
+            var scanner = ProtobufScanner(part.content)
+            while let next = try scanner.next() {
                 try self.budget.spend()
                 guard let field = Self.field(next.number, among: step.children),
-                    try rules[field.member.source].add(next.value, to: &field.occurrences, &self.budget)
+                    try rules[field.member.source].add(next, to: &field.occurrences, &self.budget)
                 else {
                     tally.needsRawValue = true
                     continue

@@ -20,7 +20,7 @@ final class Step {
     var wasOpened = false
     var letter: UInt8 = 0
     /// For Protobuf: the occurrences of the field in the message that is being read.
-    var occurrences: [ProtobufField.Value] = []
+    var occurrences: [ProtobufFieldView] = []
     /// The children by name, for JSON.
     private(set) lazy var named: [ExactText: Step] = Dictionary(
         self.children.map { (ExactText($0.member.name), $0) }, uniquingKeysWith: { first, _ in first })
