@@ -1,5 +1,8 @@
-import Schemas
+import Core
 import Testing
+import Wire
+
+@testable import Schemas
 
 @Suite struct RecordTests {
     private static let order = Result { try ProtobufSchema(Samples.proto3) }
@@ -30,9 +33,39 @@ import Testing
             ("08 01 08 02", #"{"id":2}"#), ("08 01 08 00 12 00", "{}"), ("20 01 22 01 02", #"{"deltas":["-1","1"]}"#),
             ("4a 02 08 01 4a 02 28 01", #"{"next":{"id":1,"paid":true}}"#), ("3a 00 30 01", #"{"acct":"1"}"#),
             ("f8 01 01 fb 01 08 01 fc 01 0a 00", "{}"), ("1a 07 12 05 0d 02 00 00 00 1a 00", #"{"lines":{"":{}}}"#),
+            ("20 01 08 01 20 02 08 02", #"{"id":2,"deltas":["-1","1"]}"#),
+            ("30 01 08 03 3a 01 61", #"{"id":3,"token":"YQ=="}"#), ("30 01 3a 00 30 00", #"{"acct":"0"}"#),
         ])
     func occurrencesAreMerged(payload: String, json: String) throws {
         #expect(try Self.order.get().json(hex(payload)) == json)
+    }
+
+    @Test("A message in a oneof loses the parts before another field of the oneof")
+    func replacedParts() throws {
+        let schema = try ProtobufSchema(
+            proto3: "message A { oneof o { A m = 1; int32 n = 2; } int32 x = 3; int32 y = 4; }")
+        #expect(try schema.json(hex("0a 02 18 01 0a 02 20 01")) == #"{"m":{"x":1,"y":1}}"#)
+        #expect(try schema.json(hex("0a 02 18 01 10 05 0a 02 20 01")) == #"{"m":{"y":1}}"#)
+    }
+
+    @Test("The records of a schema share one reader, unless a record has made it large")
+    func sharedReader() throws {
+        let schema = try Self.order.get()
+        let spares = MessageReader.Spares()
+        func json(_ payload: [UInt8]) throws -> String {
+            var writer = JSONWriter()
+            try schema.decode(ByteSlice(payload), as: .first, style: .standard, reusing: spares, into: &writer)
+            return String(decoding: writer.bytes, as: UTF8.self)
+        }
+        #expect(try json(hex("08 01 4a 02 28 01")) == #"{"id":1,"next":{"paid":true}}"#)
+        let reader = try #require(spares.take())
+        spares.keep(reader)
+        #expect(throws: SchemaError.self) { try json(hex("08 05 12 05 61")) }
+        #expect(try !schema.holds(FieldCondition("id == 5"), in: .empty, as: .first, reusing: spares))
+        #expect(try json(hex("40 02")) == #"{"state":"DONE"}"#)
+        #expect(spares.take() === reader)
+        _ = try json((0..<1000).flatMap { _ in hex("20 01") })
+        #expect(spares.take() == nil)
     }
 
     @Test(

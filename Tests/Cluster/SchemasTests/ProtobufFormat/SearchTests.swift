@@ -41,6 +41,19 @@ import Wire
         #expect(try schema.holds(try FieldCondition(condition), in: ByteSlice(payload), as: .first) == holds)
     }
 
+    @Test(
+        "Escapes, signs and long numbers are compared by their values",
+        arguments: [
+            (#"note_text == "a\"\\""#, true), (#"note_text == "a""#, false), ("id == -5", true), ("id == 5", false),
+            ("acct == 18446744073709551615", true), (#"state == "DONE""#, true), ("lines.k.count > 4000000000", true),
+        ])
+    func spellings(condition: String, holds: Bool) throws {
+        let schema = try Self.order.get()
+        let payload = try schema.payload(
+            #"{"noteText":"a\"\\","id":-5,"acct":"18446744073709551615","state":2,"lines":{"k":{"count":4000000001}}}"#)
+        #expect(try schema.holds(try FieldCondition(condition), in: ByteSlice(payload), as: .first) == holds)
+    }
+
     @Test("A search reports damage outside the field that it compares")
     func damagedRecord() throws {
         let condition = try FieldCondition("id == 1")

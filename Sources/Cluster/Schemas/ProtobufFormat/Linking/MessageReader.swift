@@ -138,7 +138,7 @@ final class MessageReader: @unchecked Sendable {
     /// A value of a oneof replaces all earlier values of its other fields.
     private func dropReplaced(from start: Int, of type: MessageType) {
         // Going backwards: the number of the last field of each oneof, or 0 once another one has occurred.
-        var winners: [String: Int] = [:]
+        var winners = [String: Int](minimumCapacity: 4)
         var firstKept = self.values.count
         for index in (start..<self.values.count).reversed() {
             let value = self.values[index]

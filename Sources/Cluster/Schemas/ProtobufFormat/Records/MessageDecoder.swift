@@ -105,7 +105,7 @@ struct MessageDecoder {
         throws(SchemaError)
     {
         var keys: [ExactText] = []
-        var values: [ExactText: Range<Int>] = [:]
+        var values = [ExactText: Range<Int>](minimumCapacity: entries.count)
         for entry in entries {
             let slots = try self.reader.slots(of: entry..<entry + 1, as: type, &self.budget)
             let key = ExactText(try Self.key(slots.value(of: type.fields[0]), of: type.fields[0]))

@@ -102,6 +102,17 @@ struct RecordSearch {
         let json = self.reader.compared.bytes
         self.outputSize += json.count
         try MessageDecoder.checkOutput(size: self.outputSize)
-        return self.test.holds(inJSON: json, at: Array(path))
+        let isFulfilled = json.withUnsafeBytes { bytes -> Bool? in
+            guard path.isEmpty, let value = Self.plainValue(of: bytes) else { return nil }
+            return self.test.accepts(value)
+        }
+        return isFulfilled ?? self.test.holds(inJSON: json, at: Array(path))
+    }
+
+    /// Most values need no parser: a short natural number, or text without escapes, as which a 64-bit integer is written too.
+    private static func plainValue(of json: UnsafeRawBufferPointer) -> FieldTest.Scalar? {
+        guard json.first == UInt8(ascii: "\"") else { return Int(digits: json).map { .integer(Int128($0)) } }
+        let end = json.plainText(from: 1).end
+        return end == json.count - 1 ? .text(UnsafeRawBufferPointer(rebasing: json[1..<end])) : nil
     }
 }
