@@ -151,8 +151,8 @@ package final class Column {
 
     /// Removes the values of this column alone, not those of its children.
     func removeAll() {
-        self.own.removeAll()
-        self.elements?.removeAll()
+        self.own.owners.removeAll()
+        self.elements?.owners.removeAll()
         self.values.removeAll()
     }
 

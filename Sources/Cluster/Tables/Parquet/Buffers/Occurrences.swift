@@ -10,8 +10,8 @@ final class Occurrences {
     let definition: UInt8
     /// Parquet's maximum repetition level of the node.
     let repetition: UInt8
-    /// For each occurrence, the index of the parent's occurrence that contains it. Ascending; 0 for rows.
-    var owners: [Int32] = []
+    /// For each occurrence, the index of the parent's occurrence that contains it. Ascending. A row owns itself.
+    var owners = Owners()
     /// Whether the last row is open. Only the root uses it.
     var isRowOpen = false
 
@@ -53,11 +53,6 @@ final class Occurrences {
         while let last = self.owners.last, Int(last) >= parentCount { self.owners.removeLast() }
     }
 
-    func removeAll() {
-        let isUsed = 4 * self.count >= self.owners.capacity
-        self.owners.removeAll(keepingCapacity: isUsed)
-    }
-
     /// Copies the occurrences within `parents`, which the parent has just copied. Returns their ranges in `source`.
     func append(from source: Occurrences, within parents: [Range<Int>]) -> [Range<Int>] {
         var nextOwner = self.parent?.count ?? 0
@@ -73,5 +68,49 @@ final class Occurrences {
             nextOwner += run.count
         }
         return copied
+    }
+}
+
+/// Ascending indexes. They take no memory as long as each is its own position, as in a column without nulls.
+struct Owners: RandomAccessCollection, Equatable {
+    private(set) var endIndex: Int
+    /// How many of the first indexes are their own position.
+    private var denseCount: Int
+    private var others: [Int32] = []
+
+    /// The indexes from 0 on.
+    init(count: Int = 0) {
+        self.endIndex = count
+        self.denseCount = count
+    }
+
+    var startIndex: Int { 0 }
+
+    @inline(__always)
+    subscript(position: Int) -> Int32 {
+        position < self.denseCount ? Int32(position) : self.others[position - self.denseCount]
+    }
+
+    @inline(__always)
+    mutating func append(_ owner: Int32) {
+        if self.denseCount == self.endIndex, Int(owner) == self.endIndex {
+            self.denseCount += 1
+        } else {
+            self.others.append(owner)
+        }
+        self.endIndex += 1
+    }
+
+    mutating func removeLast() {
+        precondition(self.endIndex > 0)
+        if self.denseCount == self.endIndex { self.denseCount -= 1 } else { self.others.removeLast() }
+        self.endIndex -= 1
+    }
+
+    /// Frees memory that was mostly unused.
+    mutating func removeAll() {
+        self.others.removeAll(keepingCapacity: 4 * self.others.count >= self.others.capacity)
+        self.denseCount = 0
+        self.endIndex = 0
     }
 }

@@ -1,4 +1,4 @@
-import Wire
+import Glibc
 
 /// The values of one column without its nulls, in Parquet's PLAIN encoding. A boolean takes a whole byte here.
 final class PlainValues {
@@ -7,10 +7,13 @@ final class PlainValues {
     let width: Int
     /// 0 unless the values are decimals.
     let decimalMax: Int128
-    private var writer = ByteWriter(capacity: 16)
+    /// From `realloc`, which lets a large block grow without a copy.
+    private var base: UnsafeMutableRawPointer?
+    private var capacity = 0
+    private var size = 0
     /// The position of each length, if the width is 0.
     private var starts: [Int] = []
-    /// The most bytes that `writer` had before a truncation.
+    /// The greatest `size` before a truncation.
     private var peak = 0
 
     init(type: ColumnType) {
@@ -20,29 +23,30 @@ final class PlainValues {
         self.decimalMax = type.decimalMax
     }
 
-    var count: Int { self.width == 0 ? self.starts.count : self.writer.count / self.width }
+    deinit { free(self.base) }
 
-    var byteCount: Int { self.writer.count + 8 * self.starts.count }
+    var count: Int { self.width == 0 ? self.starts.count : self.size / self.width }
+
+    var byteCount: Int { self.size + 8 * self.starts.count }
 
     /// All values. The memory is valid until the next change.
-    var encoded: UnsafeRawBufferPointer { self.writer.withUnsafeBytes { $0 } }
-
-    // The writer is big-endian, and Parquet is little-endian.
-    @inline(__always)
-    func append(bits32 bits: UInt32) { self.writer.writeInteger(bits.byteSwapped) }
+    var encoded: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: self.base, count: self.size) }
 
     @inline(__always)
-    func append(bits64 bits: UInt64) { self.writer.writeInteger(bits.byteSwapped) }
+    func append(bits32 bits: UInt32) { self.extend(by: 4).storeBytes(of: bits.littleEndian, as: UInt32.self) }
 
-    func append(boolean: Bool) { self.writer.writeBoolean(boolean) }
+    @inline(__always)
+    func append(bits64 bits: UInt64) { self.extend(by: 8).storeBytes(of: bits.littleEndian, as: UInt64.self) }
+
+    func append(boolean: Bool) { self.extend(by: 1)[0] = boolean ? 1 : 0 }
 
     @inline(__always)
     func append(bytes: UnsafeRawBufferPointer) {
         if self.width == 0 {
-            self.starts.append(self.writer.count)
+            self.starts.append(self.size)
             self.append(bits32: UInt32(bytes.count))
         }
-        self.writer.writeBytes(bytes)
+        self.extend(by: bytes.count).copyMemory(from: bytes)
     }
 
     func append(decimal: Int128) {
@@ -61,9 +65,9 @@ final class PlainValues {
         if source.width == self.width {
             let start = source.position(of: range.lowerBound)
             let end = source.position(of: range.upperBound)
-            let shift = self.writer.count - start
+            let shift = self.size - start
             if self.width == 0 { for index in range { self.starts.append(source.starts[index] + shift) } }
-            self.writer.writeBytes(UnsafeRawBufferPointer(rebasing: source.encoded[start..<end]))
+            self.extend(by: end - start).copyMemory(from: UnsafeRawBufferPointer(rebasing: source.encoded[start..<end]))
             return
         }
         for index in range {
@@ -78,17 +82,19 @@ final class PlainValues {
 
     func truncate(to count: Int) {
         let end = self.position(of: count)
-        precondition(end <= self.writer.count)
-        self.peak = max(self.peak, self.writer.count)
-        self.writer.count = end
+        precondition(end <= self.size)
+        self.peak = max(self.peak, self.size)
+        self.size = end
         if self.width == 0 { self.starts.removeLast(self.starts.count - count) }
     }
 
     func removeAll() {
-        if 2 * self.writer.count >= self.peak {
+        if 2 * self.size >= self.peak {
             self.truncate(to: 0)
         } else {
-            self.writer = ByteWriter(capacity: 16)
+            free(self.base.take())
+            self.capacity = 0
+            self.size = 0
             self.starts = []
             self.peak = 0
         }
@@ -99,7 +105,7 @@ final class PlainValues {
     func bytes(at index: Int) -> UnsafeRawBufferPointer {
         let start = self.position(of: index) + (self.width == 0 ? 4 : 0)
         let end = self.position(of: index + 1)
-        precondition(index >= 0 && end <= self.writer.count)
+        precondition(index >= 0 && end <= self.size)
         return UnsafeRawBufferPointer(rebasing: self.encoded[start..<end])
     }
 
@@ -139,6 +145,21 @@ final class PlainValues {
 
     func position(of index: Int) -> Int {
         if self.width > 0 { return index * self.width }
-        return index == self.starts.count ? self.writer.count : self.starts[index]
+        return index == self.starts.count ? self.size : self.starts[index]
+    }
+
+    /// Adds bytes, which the caller must fill.
+    @inline(__always)
+    private func extend(by count: Int) -> UnsafeMutableRawBufferPointer {
+        if count > self.capacity - self.size { self.grow(by: count) }
+        defer { self.size += count }
+        return UnsafeMutableRawBufferPointer(start: self.base?.advanced(by: self.size), count: count)
+    }
+
+    @inline(never)
+    private func grow(by count: Int) {
+        self.capacity = max(2 * self.capacity, self.size + count)
+        self.base = realloc(self.base, self.capacity)
+        precondition(self.base != nil, "out of memory")
     }
 }

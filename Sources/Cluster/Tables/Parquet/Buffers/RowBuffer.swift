@@ -48,7 +48,7 @@ package final class RowBuffer {
     /// Opens a row in which all columns are null.
     package func beginRow() {
         precondition(!self.root.isRowOpen)
-        self.root.owners.append(0)
+        self.root.owners.append(Int32(self.root.count))
         self.root.isRowOpen = true
     }
 
@@ -73,7 +73,7 @@ package final class RowBuffer {
     /// Removes all rows. A column frees memory that was mostly unused. Otherwise every column could grow to the size of
     /// a full buffer.
     package func removeAll() {
-        self.root.removeAll()
+        self.root.owners.removeAll()
         self.root.isRowOpen = false
         for column in self.all { column.removeAll() }
     }
@@ -99,7 +99,7 @@ package final class RowBuffer {
         precondition(source !== self && !self.root.isRowOpen)
         for run in runs {
             precondition(run.lowerBound >= 0 && run.upperBound <= source.rowCount)
-            self.root.owners.append(contentsOf: repeatElement(0, count: run.count))
+            self.root.owners = Owners(count: self.root.count + run.count)
         }
         for column in self.columns { column.append(from: source, within: runs) }
     }

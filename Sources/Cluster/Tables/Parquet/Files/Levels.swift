@@ -62,8 +62,8 @@ struct Levels {
     }
 
     /// The owners of `node`, if these are the levels of a column at or below it. Nil if they contradict the parent.
-    func owners(of node: Occurrences, in parent: Occurrences) -> [Int32]? {
-        var owners: [Int32] = []
+    func owners(of node: Occurrences, in parent: Occurrences) -> Owners? {
+        var owners = Owners()
         var owner: Int32 = -1
         for index in 0..<self.count {
             let repetition = self.repetitions[index]

@@ -77,7 +77,7 @@ package struct ParquetReader: Sendable {
         try ColumnField.check(self.fields, fit: buffer.fields, isProjection: isProjection)
         let rows = self.groups[group].rows
         let source = try RowBuffer(fields: self.fields)
-        source.root.owners = [Int32](repeating: 0, count: rows.count)
+        source.root.owners = Owners(count: rows.count)
         let scratch = CompressionScratch()
         var chunks = self.groups[group].chunks[...]
         var known: Set<ObjectIdentifier> = []
