@@ -3,7 +3,7 @@ extension BinaryInteger {
     /// negative.
     package func padded(to width: Int, radix: Int = 10) -> String {
         let digits = String(self, radix: radix)
-        return String(repeating: "0", count: Swift.max(0, width - digits.utf8.count)) + digits
+        return digits.utf8.count >= width ? digits : String(repeating: "0", count: width - digits.utf8.count) + digits
     }
 }
 

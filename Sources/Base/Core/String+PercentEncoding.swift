@@ -33,7 +33,7 @@ extension String {
 
     /// Nil unless all escapes are whole, and the text is valid UTF-8 that is safe to compare. A plus in a query is a space.
     package init?(percentEncoded encoded: some Collection<UInt8>, isQuery: Bool) {
-        let (bytes, isWellFormed) = Self.decode(encoded, isQuery: isQuery)
+        let (bytes, isWellFormed) = Self.decode(Array(encoded), isQuery: isQuery)
         guard isWellFormed, let text = String(validating: bytes, as: UTF8.self), !text.hasTooManyMarks else {
             return nil
         }
@@ -42,12 +42,12 @@ extension String {
 
     /// A percent sign that begins no escape stands for itself, and invalid UTF-8 is replaced.
     package init(partlyPercentEncoded encoded: some Collection<UInt8>) {
-        self.init(decoding: Self.decode(encoded, isQuery: false).bytes, as: UTF8.self)
+        self.init(decoding: Self.decode(Array(encoded), isQuery: false).bytes, as: UTF8.self)
     }
 
-    private static func decode(_ encoded: some Collection<UInt8>, isQuery: Bool) -> (bytes: [UInt8], isWellFormed: Bool)
-    {
+    private static func decode(_ encoded: [UInt8], isQuery: Bool) -> (bytes: [UInt8], isWellFormed: Bool) {
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(encoded.count)
         var isWellFormed = true
         var rest = encoded[...]
         while let byte = rest.popFirst() {

@@ -12,6 +12,8 @@ final class HTTPConnection: StreamReader {
     private var writers: [(Result<Void, HTTPFailure>) -> Void] = []
     /// The memory of the current response, until it is sent.
     private var responseClaim: HTTPBodyMemory.Claim?
+    /// The last header `Date`.
+    private var date: (second: Int64, text: String) = (-1, "")
     private var timer: (id: TimerID, deadline: Instant)?
 
     /// A streamed response waits while this many bytes are unsent. A whole response up to this size needs no claim.
@@ -93,7 +95,9 @@ final class HTTPConnection: StreamReader {
 
     func begin(_ given: HTTPResponseHead, length: Int?) {
         var head = given
-        head.headers["Date"] = UTCTime(max(self.loop.clock.wall, 0)).httpDate
+        let time = max(self.loop.clock.wall, 0)
+        if time.rawValue / 1000 != self.date.second { self.date = (time.rawValue / 1000, UTCTime(time).httpDate) }
+        head.headers["Date"] = self.date.text
         self.perform(self.machine.beginResponse(head, length: length))
     }
 

@@ -15,12 +15,22 @@ package struct HTTPResponseHead: Hashable, Sendable {
 
     /// The bytes up to the body. Control characters become spaces, so that no value can add a header.
     var encoded: [UInt8] {
-        var bytes = Array("HTTP/1.1 \(self.status) \(Self.reasons[self.status] ?? "")\r\n".utf8)
-        for field in self.headers.fields {
-            bytes += "\(field.name): \(field.value)".utf8.map { HTTPRequestHead.isControl($0) ? UInt8(ascii: " ") : $0 }
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(self.headers.fields.reduce(64) { $0 + $1.name.utf8.count + $1.value.utf8.count + 4 })
+        func addLine(_ name: String, _ separator: String, _ value: String) {
+            let start = bytes.count
+            bytes += name.utf8
+            bytes += separator.utf8
+            bytes += value.utf8
+            for index in start..<bytes.count where HTTPRequestHead.isControl(bytes[index]) {
+                bytes[index] = UInt8(ascii: " ")
+            }
             bytes += "\r\n".utf8
         }
-        return bytes + "\r\n".utf8
+        addLine("HTTP/1.1 \(self.status)", " ", Self.reasons[self.status] ?? "")
+        for field in self.headers.fields { addLine(field.name, ": ", field.value) }
+        bytes += "\r\n".utf8
+        return bytes
     }
 
     /// The body of an error response, in the shape of Confluent's REST API.

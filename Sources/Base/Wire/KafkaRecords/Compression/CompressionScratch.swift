@@ -6,7 +6,8 @@ package final class CompressionScratch {
     private let gzip = GzipContext()
     private let lz4 = LZ4Context()
     private let zstd = ZstdContext()
-    private var storage: ByteStorage
+    /// Nil until the first decompression.
+    private var storage: ByteStorage?
     /// The total size of all results of `decompress`, a measure of CPU time. Includes data that was not compressed,
     /// because its records have to be checked too.
     package private(set) var decompressedBytes = 0
@@ -15,9 +16,7 @@ package final class CompressionScratch {
     package static let retainedBytesMax = 4 << 20
     private static let initialBytes = 64 << 10
 
-    package init() {
-        self.storage = ByteStorage(capacity: Self.initialBytes)
-    }
+    package init() {}
 
     /// Decompresses `input`. Returns `input` itself if the codec is `none`.
     ///
@@ -77,10 +76,10 @@ package final class CompressionScratch {
     }
 
     private func reusableStorage() -> ByteStorage {
-        if !isKnownUniquelyReferenced(&self.storage) {
-            self.storage = ByteStorage(capacity: Self.initialBytes)
-        }
-        return self.storage
+        if isKnownUniquelyReferenced(&self.storage), let storage = self.storage { return storage }
+        let storage = ByteStorage(capacity: Self.initialBytes)
+        self.storage = storage
+        return storage
     }
 
     private func retain(_ storage: ByteStorage) {
