@@ -41,7 +41,7 @@ package final class EventLoop: Sendable {
         /// Empty arrays, kept for their capacity, so that an iteration allocates nothing.
         var spareWork: [Work] = []
         var spareHandlers: [any IterationEndHandler] = []
-        /// The virtual loop was stopped and runs nothing more.
+        /// The loop has ended, or the virtual loop was stopped, and runs nothing more.
         var hasHalted = false
         var maySleep = false
 
@@ -329,6 +329,8 @@ extension EventLoop {
             }
             if hasEnded { break }
         }
+        // Releasing handlers and timers may add work, which would never run.
+        self.confined.hasHalted = true
         self.confined.registrations.removeAll()
         self.confined.timers = TimerHeap()
         self.threadIdentity.store(0, ordering: .relaxed)

@@ -18,6 +18,8 @@ package final class HTTPExchange: @unchecked Sendable {
     /// Nil after the completion, or when the client is gone.
     private var driver: HTTPConnection?
     private var observers: [@Sendable () -> Void] = []
+    /// Whether `handleOnLoop` has started the handler.
+    private var isHandledOnLoop = false
     private var kept: [AnyObject] = []
     var claim: HTTPBodyMemory.Claim?
 
@@ -32,6 +34,14 @@ package final class HTTPExchange: @unchecked Sendable {
     package var peer: SocketAddress { self.connection.peer }
     /// Whether the connection has TLS.
     package var isSecure: Bool { self.connection.security.usesTLS }
+
+    /// Runs the handler as a task on the loop. Its calls take effect at once, so a response that is ready takes one write to the
+    /// socket. Only on the loop, before any other call.
+    package func handleOnLoop(_ handler: @escaping @Sendable () async -> Void) -> Task<Void, Never> {
+        self.loop.assertInEventLoop()
+        self.isHandledOnLoop = true
+        return Task(executorPreference: self.loop) { await handler() }
+    }
 
     // MARK: The body
 
@@ -62,7 +72,7 @@ package final class HTTPExchange: @unchecked Sendable {
     }
 
     /// The handler no longer holds `count` of the bytes that it has read.
-    package func release(_ count: Int) { self.loop.execute { self.claim?.shrink(by: count) } }
+    package func release(_ count: Int) { _ = self.execute { self.claim?.shrink(by: count) } }
 
     // MARK: The response
 
@@ -139,9 +149,16 @@ package final class HTTPExchange: @unchecked Sendable {
     private func perform(
         _ work: @escaping @Sendable (HTTPConnection) -> Void, otherwise: @escaping @Sendable () -> Void = {}
     ) {
-        let isQueued = self.loop.execute {
+        let isAccepted = self.execute {
             if let driver = self.driver { work(driver) } else { otherwise() }
         }
-        if !isQueued { otherwise() }
+        if !isAccepted { otherwise() }
+    }
+
+    /// Any other handler may be running within a call of the driver, which must return first.
+    private func execute(_ work: @escaping EventLoop.Work) -> Bool {
+        guard self.loop.isInEventLoop, self.isHandledOnLoop else { return self.loop.execute(work) }
+        work()
+        return true
     }
 }

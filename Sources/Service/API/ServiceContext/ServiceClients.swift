@@ -6,7 +6,7 @@ package import Serving
 import Synchronization
 package import System
 
-/// Makes the Kafka clients of a broker's services. They run on the service loop and connect to the inter-broker listener.
+/// Makes the Kafka clients of a broker's services. They run on one loop and connect to the inter-broker listener.
 /// Thread-safe.
 package final class ServiceClients: NodeComponent {
     package let runtime: ClientRuntime
@@ -35,7 +35,7 @@ package final class ServiceClients: NodeComponent {
         self.peers = peers
     }
 
-    /// The service loop.
+    /// The loop of the clients.
     package var loop: EventLoop { self.runtime.loop }
 
     /// A client that acts as this broker. Its owner closes it.

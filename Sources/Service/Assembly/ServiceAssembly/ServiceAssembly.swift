@@ -193,8 +193,11 @@ package struct ServiceAssembly {
                 tables: $0, metadata: host.metadata, charge: charge, log: host.logs.logger("management"),
                 metrics: host.metrics)
         }
-        let content = ManagementServer.Content(router: router, catalog: catalog, clients: try self.clients())
+        let clients = try self.clients()
         let loop = try self.addLoop("management")
+        let ownClients = self.add(ServiceClients(on: loop, configuration: host.configuration, peers: host.peers))
+        let content = ManagementServer.Content(
+            requests: RequestTasks(router: router, clients: clients, ownClients: ownClients), catalog: catalog)
         self.add(
             try ManagementServer(
                 configuration: host.configuration, network: loop.network, kafka: host.platform.dataNetwork,

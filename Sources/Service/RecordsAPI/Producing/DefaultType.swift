@@ -1,5 +1,6 @@
 import API
 import Core
+import Networking
 import Schemas
 import Wire
 
@@ -23,18 +24,14 @@ struct DefaultType: Sendable {
     /// A record fails alone if its data must be Base64 and is not.
     mutating func apply(to items: inout [Result<NewRecord, APIError>]) async {
         guard items.contains(where: Self.lacksType) else { return }
-        if !self.hasAskedLeader {
-            self.hasAskedLeader = true
-            // Topics without schemas must stay writable while the registry has no leader, so a failure is ignored.
-            await self.access.catchUp()
-        }
-        let hasKeySchema = self.hasSchema(isKey: true)
-        let hasValueSchema = self.hasSchema(isKey: false)
+        let hasSchema: (key: Bool, value: Bool) =
+            self.access.isEnabled ? await awayFromLoop { [self] in await self.findSchemas() } : (false, false)
+        self.hasAskedLeader = true
         for index in items.indices {
             guard case .success(var record) = items[index] else { continue }
             do throws(APIError) {
-                record.key = try Self.typedPart(of: record, isKey: true, hasSchema: hasKeySchema)
-                record.value = try Self.typedPart(of: record, isKey: false, hasSchema: hasValueSchema)
+                record.key = try Self.typedPart(of: record, isKey: true, hasSchema: hasSchema.key)
+                record.value = try Self.typedPart(of: record, isKey: false, hasSchema: hasSchema.value)
                 items[index] = .success(record)
             } catch {
                 items[index] = .failure(error)
@@ -42,8 +39,14 @@ struct DefaultType: Sendable {
         }
     }
 
+    /// Whether the keys and the values have a subject. The search may visit many contexts.
+    private func findSchemas() async -> (key: Bool, value: Bool) {
+        // Topics without schemas must stay writable while the registry has no leader, so a failure is ignored.
+        if !self.hasAskedLeader { await self.access.catchUp() }
+        return (self.hasSchema(isKey: true), self.hasSchema(isKey: false))
+    }
+
     private func hasSchema(isKey: Bool) -> Bool {
-        guard self.access.isEnabled else { return false }
         let registry = self.access.copy
         let subject = registry.resolve(Subject(topic: self.topic, isKey: isKey)) { self.call.mayMean($0, in: registry) }
         return registry.versions(of: subject).contains { !$0.isDeleted }

@@ -2,6 +2,7 @@ import API
 import Administration
 import Client
 import Core
+import Networking
 import Schemas
 import Serving
 import Synchronization
@@ -25,8 +26,10 @@ final class PayloadEncoder: Sendable {
 
     /// Encodes the payloads that need it. A record that does not fit its schema fails alone.
     func encode(_ items: [Result<NewRecord, APIError>]) async throws -> [Result<NewRecord, APIError>] {
-        let schemas = try await self.findSchemas(of: items)
-        guard !schemas.isEmpty else { return items }
+        guard items.contains(where: Self.namesSchema) else { return items }
+        // The rights to a popular schema may depend on thousands of subjects.
+        let schemas = await awayFromLoop { await self.findSchemas(of: items) }
+        try Task.checkCancellation()
         let (encoded, growth) = try await self.resolver.call.compute {
             var pass = EncodingPass(schemas, self.resolver)
             let encoded = items.map { item in item.flatMap { pass.encode($0) } }
@@ -40,14 +43,18 @@ final class PayloadEncoder: Sendable {
         }
     }
 
-    /// A stream asks again for its next records, because the answers change.
-    private func findSchemas(of items: [Result<NewRecord, APIError>]) async throws -> EncodingPass.FoundSchemas {
+    private static func namesSchema(_ item: Result<NewRecord, APIError>) -> Bool {
+        guard case .success(let record) = item else { return false }
+        return record.key?.choice != nil || record.value?.choice != nil
+    }
+
+    /// A stream asks again for its next records, because the answers change. Stops early if the task is cancelled.
+    private func findSchemas(of items: [Result<NewRecord, APIError>]) async -> EncodingPass.FoundSchemas {
         var schemas: EncodingPass.FoundSchemas = [:]
         for case .success(let record) in items where record.key?.choice != nil || record.value?.choice != nil {
             for case (let choice?, let isKey) in [(record.key?.choice, true), (record.value?.choice, false)] {
                 let query = SchemaResolver.Query(choice: choice, isKey: isKey)
-                guard schemas[query] == nil, schemas.count < Self.schemasMax else { continue }
-                try Task.checkCancellation()
+                guard schemas[query] == nil, schemas.count < Self.schemasMax, !Task.isCancelled else { continue }
                 do {
                     schemas[query] = .success(try await self.resolver.find(query))
                 } catch {

@@ -58,7 +58,7 @@ struct ProduceQueue {
     mutating func answered(
         _ answer: ProduceResponse.PartitionProduceResponse, _ records: [NewRecord], now: Timestamp, settle: Settle
     ) {
-        let error = APIError(answer.errorCode, answer.errorMessage ?? Self.reason(answer.errorCode))
+        var error: APIError { APIError(answer.errorCode, answer.errorMessage ?? Self.reason(answer.errorCode)) }
         self.obstacle = nil
         switch answer.errorCode {
         case .noError:

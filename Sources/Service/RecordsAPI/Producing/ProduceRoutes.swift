@@ -28,6 +28,7 @@ struct ProduceRoutes: Sendable {
     private var stream: Route {
         Route(.post, Self.path, id: "produceRecord", tag: "Records", "Produce one record or a stream of them.") { r in
             r.cluster()
+            r.isBrief = true
             r.discussion = """
                 The body has one or more objects, one after another. The response has a line for each, in the same \
                 order. Its status is 200 also if records fail, so check each error_code: 200 means stored, 504 unknown.
@@ -47,6 +48,7 @@ struct ProduceRoutes: Sendable {
     private var batch: Route {
         Route(.post, Self.path + ":batch", id: "produceRecords", tag: "Records", "Produce a batch of records.") { r in
             r.cluster()
+            r.isBrief = true
             let name = Self.writableTopic(&r)
             let entries = r.field("entries", NewRecord.entry.list(1...Self.recordsMax))
             return r.returns(Receipt.batchOutput, status: 207) { call in

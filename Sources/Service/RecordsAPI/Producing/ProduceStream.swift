@@ -23,7 +23,7 @@ final class ProduceStream: Sendable {
         self.reply = reply
     }
 
-    /// Reads the next records while the records before them are written, except after a large record.
+    /// Reads the next records while the records before them are written, except after a large record or the last one.
     func run(_ values: StreamedValues<NewRecord>, defaultType: DefaultType) async throws {
         var values = values
         var defaultType = defaultType
@@ -54,10 +54,13 @@ final class ProduceStream: Sendable {
                         isOver = true
                     }
                 }
-                writing.addTask { [items, isHolding] in
+                if values.holdsLargeValue || values.isAtEnd {
                     try await self.write(items, isContinued: isContinued, isHolding: isHolding)
+                } else {
+                    writing.addTask { [items, isHolding] in
+                        try await self.write(items, isContinued: isContinued, isHolding: isHolding)
+                    }
                 }
-                if values.holdsLargeValue { try await writing.waitForAll() }
                 do throws(APIError) {
                     items = isOver ? [] : try await values.next().map { [$0] } ?? []
                 } catch {

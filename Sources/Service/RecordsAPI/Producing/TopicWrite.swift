@@ -3,10 +3,13 @@ import Client
 import Core
 import Messages
 import Metadata
+import Networking
 import Wire
 
 /// Writes some records to a topic with `acks=all`.
 struct TopicWrite {
+    private typealias Response = Result<ProduceResponse, TopicLeaders.Failure>
+
     private let leaders: TopicLeaders
     private let records: [NewRecord]
     private let time: Timestamp
@@ -46,7 +49,7 @@ struct TopicWrite {
         let count = topic.partitions.count
         let missing = APIError(status: 404, code: 40402, "must be below \(count)", field: "partition_id")
         self.outcomes = Array(repeating: .failure(missing), count: records.count)
-        var places: [PartitionIndex: Int] = [:]
+        var places = [PartitionIndex: Int](minimumCapacity: min(count, records.count))
         var sticky = StickyPartition(topic)
         for (index, record) in records.enumerated() where count > 0 {
             let partition =
@@ -65,28 +68,54 @@ struct TopicWrite {
     /// Sends the next batch of each partition, and takes the responses.
     private mutating func sendBatches() async throws {
         let topic = try self.leaders.topic()
-        let places = Dictionary(grouping: self.queues.indices) { topic[self.queues[$0].partition]?.leader ?? .none }
-        let requests = try places.mapValues { try self.request(for: $0) }
-        var (settled, throttleMs) = ([(index: Int, outcome: ProduceQueue.Outcome)](), Int32(0))
-        for (leader, result) in await self.leaders.send(requests, timeout: Self.timeout + .seconds(5)) {
-            var answers: [PartitionIndex: ProduceResponse.PartitionProduceResponse] = [:]
-            var failure = TopicLeaders.Failure(error: .unavailable("broker \(leader) left it out"), wasSent: true)
-            switch result {
-            case .success(let response):
-                for answer in response.responses.flatMap(\.partitionResponses) { answers[answer.index] = answer }
-                throttleMs = max(throttleMs, response.throttleTimeMs)
-            case .failure(let error): failure = error
-            }
-            for place in places[leader] ?? [] {
-                if let answer = answers[self.queues[place].partition] {
-                    self.queues[place].answered(answer, self.records, now: self.time) { settled.append(($0, $1)) }
-                } else {
-                    self.queues[place].failed(failure) { settled.append(($0, $1)) }
-                }
+        var shares: [(leader: NodeID, places: [Int])] = []
+        for place in self.queues.indices {
+            let leader = topic[self.queues[place].partition]?.leader ?? .none
+            if let known = shares.firstIndex(where: { $0.leader == leader }) {
+                shares[known].places.append(place)
+            } else {
+                shares.append((leader, [place]))
             }
         }
-        for (index, outcome) in settled { self.outcomes[index] = outcome }
+        let results = await self.send(try shares.map { ($0.leader, try self.request(for: $0.places)) })
+        var throttleMs: Int32 = 0
+        for (share, result) in zip(shares, results) {
+            if case .success(let response) = result { throttleMs = max(throttleMs, response.throttleTimeMs) }
+            self.settle(share.places, by: result, of: share.leader)
+        }
         try await self.leaders.obey(throttleMs: throttleMs)
+    }
+
+    /// A single request needs no further task.
+    private func send(_ requests: [(leader: NodeID, message: ProduceRequest)]) async -> [Response] {
+        let leaders = self.leaders
+        let timeout = Self.timeout + .seconds(5)
+        guard requests.count == 1 else {
+            return await requests.concurrentMap { await leaders.send($0.message, to: $0.leader, timeout: timeout) }
+        }
+        return [await leaders.send(requests[0].message, to: requests[0].leader, timeout: timeout)]
+    }
+
+    private mutating func settle(_ places: [Int], by result: Response, of leader: NodeID) {
+        var answers = [PartitionIndex: ProduceResponse.PartitionProduceResponse](minimumCapacity: places.count)
+        var failure: TopicLeaders.Failure?
+        switch result {
+        case .success(let response):
+            for topic in response.responses {
+                for answer in topic.partitionResponses { answers[answer.index] = answer }
+            }
+        case .failure(let error): failure = error
+        }
+        var outcomes = exchange(&self.outcomes, with: [])
+        for place in places {
+            if let answer = answers[self.queues[place].partition] {
+                self.queues[place].answered(answer, self.records, now: self.time) { outcomes[$0] = $1 }
+            } else {
+                let omission = TopicLeaders.Failure(error: .unavailable("broker \(leader) left it out"), wasSent: true)
+                self.queues[place].failed(failure ?? omission) { outcomes[$0] = $1 }
+            }
+        }
+        self.outcomes = outcomes
     }
 
     private mutating func request(for places: [Int]) throws(RecordError) -> ProduceRequest {

@@ -79,6 +79,7 @@ struct ProxyProduceRoutes: Sendable {
         ) { r in
             r.discussion =
                 "Content-Type names the format, as in \(EmbeddedFormat.json.mediaType); the default is binary."
+            r.isBrief = true
             let name = r.path("topic_name", .topic)
             let index = hasPartition ? r.path("partition_id", .partition) : nil
             r.authorize { try $0.require(.write, on: .topic, try $0.proxiedTopic(named: $0[name]).name) }

@@ -63,6 +63,24 @@ import Testing
         self.machine.run()
     }
 
+    @Test("a handler on the loop reads and answers a request that has arrived without another thread or iteration")
+    func handlerOnLoop() {
+        let client = self.connect("POST / HTTP/1.1\r\nContent-Length: 2\r\n\r\nab")
+        let exchange = self.exchanges[0]
+        exchange.loop.execute { [handler = self.handler] in
+            _ = exchange.handleOnLoop {
+                exchange.loop.execute { handler.note("next iteration") }
+                let body = (try? await exchange.readAll()) ?? []
+                exchange.begin(200)
+                try? await exchange.write(body)
+                exchange.end()
+                handler.note("answered")
+            }
+        }
+        #expect(self.text(client) == Self.ok + "Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n")
+        #expect(self.events == ["answered", "next iteration"])
+    }
+
     @Test("unread responses use up only the share of their account, and never replace the response to a change")
     func unreadResponses() {
         func request(_ text: String, by user: String, room: Int = .max) -> FarEnd {

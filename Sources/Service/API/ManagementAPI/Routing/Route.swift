@@ -10,6 +10,8 @@ package struct Route: Sendable {
     let tag: String
     let summary: String
     let declaration: RouteDeclaration
+    /// For each segment of the path, the index of its parameter in the declaration.
+    let segmentParameters: [Int?]
     var handler: Handler
 
     package enum Method: String, Sendable {
@@ -33,6 +35,9 @@ package struct Route: Sendable {
         self.handler = declare(&declaration)
         self.declaration = declaration
         (self.method, self.path, self.id, self.tag, self.summary) = (method, path, id, tag, summary)
+        self.segmentParameters = path.split(separator: "/").map { [declaration] segment in
+            declaration.parameters.firstIndex { $0.isInPath && "{\($0.property.name)}" == segment }
+        }
         let declared = Set(declaration.parameters.filter(\.isInPath).map { "{\($0.property.name)}" })
         let named = Set(path.split(separator: "/").filter { $0.hasPrefix("{") }.map(String.init))
         precondition(declared == named, "the path of \(id) and its parameters differ")
@@ -74,6 +79,9 @@ package struct RouteDeclaration: Sendable {
     package var isConfluents = false
     /// Whether `/contexts/NAME` may stand before its path.
     package var takesContext = false
+    /// Whether the handler runs on the management loop if the body is small. It must then do all work that grows with
+    /// anything but the body in `Call.compute` or `awayFromLoop`.
+    package var isBrief = false
     /// Further text for the description.
     package var discussion: String?
 

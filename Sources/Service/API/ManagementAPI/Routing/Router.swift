@@ -11,8 +11,8 @@ package import Serving
 /// and `/contexts/NAME` before a path stands for the parameter `context`.
 package struct Router: Sendable {
     private let node: APINode
-    /// Sorted so that the first match is the best.
-    private let resources: [Resource]
+    /// By the number of their segments, sorted so that the first match is the best.
+    private let resources: [Int: [Resource]]
 
     static let clusterParameter = "cluster_id"
 
@@ -23,20 +23,33 @@ package struct Router: Sendable {
         var routes: [Route]
     }
 
+    /// The route of a request, and the parts of its URL.
+    struct Match: Sendable {
+        let route: Route
+        fileprivate let segments: [String]
+        fileprivate let query: String
+    }
+
     /// Adds the route of the description.
     package init(node: APINode, routes: [Route]) {
         self.node = node
-        self.resources = Dictionary(grouping: routes + [OpenAPIDescription.route(describing: routes)]) { route in
+        let resources = Dictionary(grouping: routes + [OpenAPIDescription.route(describing: routes)]) { route in
             route.path.split(separator: "/").map { $0.hasPrefix("{") ? nil : String($0) }
         }
         .map { Resource(segments: $0.key, routes: $0.value) }
         .sorted { $0.segments.lexicographicallyPrecedes($1.segments) { $0 != nil && $1 == nil } }
+        self.resources = Dictionary(grouping: resources) { $0.segments.count }
     }
 
     /// Answers a request, also if it is invalid. Cancel the task when the client leaves.
     ///
     /// - Parameter admin: acts as the caller.
     package func serve(_ exchange: any APIExchange, as caller: Caller, admin: Admin) async {
+        if let match = self.match(exchange) { await self.serve(exchange, match, as: caller, admin: admin) }
+    }
+
+    /// Answers a request that has no route.
+    func match(_ exchange: any APIExchange) -> Match? {
         var segments = exchange.path.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
             .dropFirst().map { String(decoding: $0, as: UTF8.self) }
         if segments.last == "" { segments.removeLast() }
@@ -47,26 +60,32 @@ package struct Router: Sendable {
             query += "&context=" + segments[1].percentEncoded(keeping: "%")
             segments.removeFirst(2)
         }
-        let resource = self.resources.first { resource in
-            resource.segments.count == segments.count
-                && zip(resource.segments, segments).allSatisfy { $0 == nil ? !$1.isEmpty : $0 == $1 }
+        let resource = self.resources[segments.count]?.first { resource in
+            zip(resource.segments, segments).allSatisfy { $0 == nil ? !$1.isEmpty : $0 == $1 }
                 && (!hasContext || resource.routes.allSatisfy(\.declaration.takesContext))
         }
         guard let resource else {
             let start =
                 segments.first == "v3" ? ", and those of REST v3 begin with /v3/clusters/\(self.node.clusterID)" : ""
-            return exchange.respond(
+            exchange.respond(
                 .notFound(
                     "there is no such path as \(exchange.path.excerpt); /apus/v1/openapi.json lists the paths\(start)"))
+            return nil
         }
         let method = exchange.method == "HEAD" ? "GET" : exchange.method
         guard let route = resource.routes.first(where: { $0.method.rawValue == method }) else {
             let allowed = resource.routes.map(\.method.rawValue).joined(separator: ", ")
-            return exchange.respond(APIError(status: 405, "this path takes \(allowed)"), headers: [("Allow", allowed)])
+            exchange.respond(APIError(status: 405, "this path takes \(allowed)"), headers: [("Allow", allowed)])
+            return nil
         }
+        return Match(route: route, segments: segments, query: query)
+    }
+
+    func serve(_ exchange: any APIExchange, _ match: Match, as caller: Caller, admin: Admin) async {
+        let route = match.route
         let call: Call
         do {
-            let arguments = try self.arguments(of: route, segments: segments, query: query)
+            let arguments = try self.arguments(of: route, segments: match.segments, query: match.query)
             call = try await self.admit(exchange, to: route, with: arguments, as: caller, admin: admin)
         } catch let thrown {
             let error = APIError(thrown)
@@ -107,11 +126,7 @@ package struct Router: Sendable {
             }
             texts[index].append(text)
         }
-        for (pattern, segment) in zip(route.path.split(separator: "/"), segments) where pattern.hasPrefix("{") {
-            let name = pattern.dropFirst().dropLast()
-            guard let index = parameters.firstIndex(where: { $0.isInPath && $0.property.name == name }) else {
-                continue
-            }
+        for case (let index?, let segment) in zip(route.segmentParameters, segments) {
             try add(segment.utf8, to: index)
         }
         for pair in query.utf8.split(separator: UInt8(ascii: "&")) {

@@ -8,11 +8,17 @@ package struct StreamedValues<Value: Sendable>: Sendable {
     private var unparsed: [UInt8]?
     /// The size of the large object that `next` has returned last; 0 if the object was small.
     private var heldCount = 0
+    /// The bytes of the body that are yet to be read; nil if it is chunked.
+    private var unreadCount: Int?
 
     init(call: Call, input: Input<Value>) {
         self.call = call
         self.input = input
+        self.unreadCount = call.exchange.header("content-length").flatMap { Int($0) }
     }
+
+    /// Whether it is certain that no further value follows.
+    package var isAtEnd: Bool { self.unreadCount == 0 && self.splitter.pendingCount == 0 && self.unparsed == nil }
 
     /// Whether a large value counts against the account's share. Finish with the value before `next`, which releases it.
     package var holdsLargeValue: Bool { self.heldCount > 0 }
@@ -33,6 +39,7 @@ package struct StreamedValues<Value: Sendable>: Sendable {
                 guard self.splitter.pendingCount > 0 else { return nil }
                 return .failure(.invalid("the body ends inside an object; nothing from its start on was stored"))
             }
+            self.unreadCount? -= piece.count
             self.splitter.append(piece)
         }
         return nil
