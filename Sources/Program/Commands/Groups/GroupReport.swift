@@ -1,6 +1,7 @@
 package import Administration
 import Client
 import Configuration
+import Coordination
 package import Core
 package import Metadata
 import System
@@ -56,14 +57,13 @@ package struct GroupReport: Hashable, Sendable {
     /// - Parameters:
     ///   - unread: samples of the records from the committed offsets on.
     ///   - newest: the timestamps of the last records of partitions without lag.
-    ///   - commitTimes: when the offsets were committed.
     ///   - shares: for a share group, the offsets of `committed` with their lags.
     ///   - leaderless: existing partitions without a leader, whose ends are unknown.
     ///   - logStarts: of the subscribed partitions with neither an owner nor a committed offset; negative if unknown.
     package init(
         _ group: DescribedGroup, committed: [TopicPartition: Offset], ends: [TopicPartition: Offset],
         unread: [TopicPartition: UnreadSample], newest: [TopicPartition: Timestamp],
-        commitTimes: [TopicPartition: Timestamp] = [:], shares: [TopicPartition: ShareOffset] = [:],
+        shares: [TopicPartition: ShareOffset] = [:],
         leaderless: Set<TopicPartition> = [], logStarts: [TopicPartition: Offset] = [:], now: Timestamp
     ) {
         self.group = group
@@ -76,7 +76,7 @@ package struct GroupReport: Hashable, Sendable {
                 end: ends[partition] ?? .unknown, hasLeader: !leaderless.contains(partition),
                 owner: owners[partition], unread: unread[partition],
                 idleSince: newest[partition].flatMap { $0 >= 0 ? $0 : nil },
-                unownedSince: owners[partition] == nil ? commitTimes[partition] : nil, share: shares[partition],
+                share: shares[partition],
                 logStart: logStarts[partition])
         }
     }
@@ -112,6 +112,7 @@ package struct GroupReport: Hashable, Sendable {
                     problems.append("group '\(id)' is left out: it has a topic that you may not describe")
                 }
             }
+            await self.addCommitTimes(to: &reports, admin)
             return (reports, problems)
         }
         if !parsed.has("--json") {
@@ -167,13 +168,10 @@ package struct GroupReport: Hashable, Sendable {
             if offset < end { starts[partition] = offset } else { idle[partition] = .timestamp(-3) }
         }
         let newest = try await self.newestTimes(idle, admin)
-        let areAllOwned = partitions.isSubset(of: group.members.flatMap(\.partitions))
         let unread = await UnreadSampler.samples(from: starts, admin.cluster, timeout: self.sampleMax)
-        let commitTimes =
-            areAllOwned || isQueue ? [:] : await CommitTimeReader.times(of: id, admin, timeout: self.sampleMax)
         var report = GroupReport(
-            group, committed: committed, ends: ends, unread: unread, newest: newest, commitTimes: commitTimes,
-            shares: shares, leaderless: Set(leaders.filter { $0.value < 0 }.keys), logStarts: logStarts,
+            group, committed: committed, ends: ends, unread: unread, newest: newest, shares: shares,
+            leaderless: Set(leaders.filter { $0.value < 0 }.keys), logStarts: logStarts,
             now: WallClock.now())
         guard isQueue || group.isNotReady else { return report }
         do {
@@ -182,6 +180,17 @@ package struct GroupReport: Hashable, Sendable {
             // Only brokers that inspect have this route. Its figures are then unknown.
         }
         return report
+    }
+
+    private static func addCommitTimes(to reports: inout [GroupReport], _ admin: Admin) async {
+        let unowned = reports.filter { $0.group.kind != .share && $0.rows.contains { $0.owner == nil } }
+        let times = await CommitTimeReader.times(of: unowned.map(\.group.id), admin, timeout: self.sampleMax)
+        for index in reports.indices {
+            guard let found = times[GroupID(reports[index].group.id)] else { continue }
+            for (place, row) in reports[index].rows.enumerated() where row.owner == nil {
+                reports[index].rows[place].unownedSince = found[row.partition]
+            }
+        }
     }
 
     private static func newestTimes(

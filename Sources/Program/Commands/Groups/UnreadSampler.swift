@@ -63,7 +63,6 @@ final class UnreadSampler: ConsumerHandler, @unchecked Sendable {
         }
         self.samples[name]?.bytes += Int64(header.sizeInBytes)
         self.samples[name]?.offsetCount += header.nextOffset - header.baseOffset
-        self.consumer?.pause(batch.topic, batch.partition)
         self.isDone(name)
     }
 
@@ -88,6 +87,7 @@ final class UnreadSampler: ConsumerHandler, @unchecked Sendable {
     }
 
     private func isDone(_ partition: TopicPartition) {
+        self.consumer?.pause(partition.topic, partition.partition)
         guard self.left.remove(partition) != nil, self.left.isEmpty else { return }
         // More batches of the same response may follow within this iteration.
         self.cluster.loop.execute { self.finish() }

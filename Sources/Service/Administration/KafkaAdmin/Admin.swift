@@ -181,8 +181,9 @@ package struct Admin: Sendable {
     ) async -> [TopicPartition: FoundOffset] {
         await awaitCompletion(ifDropped: [:]) { completion in
             self.cluster.loop.execute {
-                for topic in Set(positions.keys.map(\.topic)).sorted() { self.cluster.track(topic) }
-                self.cluster.listOffsets(positions, readsCommitted: readsCommitted) { completion($0) }
+                self.cluster.track(Set(positions.keys.map(\.topic))) {
+                    self.cluster.listOffsets(positions, readsCommitted: readsCommitted) { completion($0) }
+                }
             }
         }
     }

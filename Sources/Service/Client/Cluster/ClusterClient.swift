@@ -66,6 +66,22 @@ package final class ClusterClient: @unchecked Sendable {
         if self.tracked.insert(topic).inserted { self.requestRefresh() }
     }
 
+    /// Like `track`, and calls `proceed` when the metadata is known or its request has failed. It asks at once, and only
+    /// for the new topics: a refresh would wait for its backoff, and ask for all.
+    package func track(_ topics: Set<String>, then proceed: @escaping () -> Void) {
+        self.loop.assertInEventLoop()
+        let new = topics.filter { self.tracked.insert($0).inserted }.sorted()
+        guard !new.isEmpty, !self.isClosed else { return proceed() }
+        if self.refresh.ageTimer == nil { self.refreshAtRest(after: self.configuration.metadataMaxAge) }
+        self.anyBroker.ask(
+            MetadataRequest(describing: new), deadline: self.loop.now + Self.metadataTimeout,
+            attemptTimeout: Self.metadataTimeout
+        ) { [weak self] result in
+            if case .success(let response) = result { self?.learn(response) }
+            proceed()
+        }
+    }
+
     /// Stops tracking all other topics, and drops their metadata.
     func forgetTopics(except kept: Set<String>) {
         self.loop.assertInEventLoop()

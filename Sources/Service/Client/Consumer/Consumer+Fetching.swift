@@ -208,9 +208,12 @@ extension Consumer {
             else { continue }
             if let haul = self.take(answer, of: partition, from: node) { hauls.append(haul) }
         }
-        // Send the next fetches before the handler processes these batches.
+        // A fetch at the end of its partitions waits at the broker, and so do all later requests of the connection.
+        // The handler may stop there, so it comes first. Otherwise it works while the next fetch is in flight.
+        let hasMore = hauls.contains { $0.partition.position < $0.end }
+        if !hasMore { self.hand(over: hauls) }
         if !self.isClosed { self.drive() }
-        self.hand(over: hauls)
+        if hasMore { self.hand(over: hauls) }
     }
 
     private func take(

@@ -7,7 +7,7 @@ import Wire
 /// Reads partitions from given positions. Does not support groups.
 ///
 /// Everything happens on the cluster's loop. Each broker has at most one fetch in flight, for all partitions that are
-/// read from it. The next fetch is sent before the batches of the previous one are delivered.
+/// read from it. While there are more records, the next fetch is sent before the batches of the previous one are delivered.
 package final class Consumer: ClusterObserver, IterationEndHandler, @unchecked Sendable {
     // Unchecked: all state is accessed on the loop, and every function asserts that.
     package let cluster: ClusterClient
@@ -48,18 +48,20 @@ package final class Consumer: ClusterObserver, IterationEndHandler, @unchecked S
     /// Stops fetching a partition until `resume`. The fetch in flight is still delivered. Only on the loop.
     package func pause(_ topic: String, _ index: PartitionIndex) {
         self.loop.assertInEventLoop()
-        for partition in self.partitions where partition.topic == topic && partition.index == index {
-            partition.isPaused = true
-        }
+        self.partition(topic, index)?.isPaused = true
     }
 
     /// Only on the loop.
     package func resume(_ topic: String, _ index: PartitionIndex) {
         self.loop.assertInEventLoop()
-        for partition in self.partitions where partition.topic == topic && partition.index == index {
-            partition.isPaused = false
-        }
+        self.partition(topic, index)?.isPaused = false
         self.scheduleDrive()
+    }
+
+    private func partition(_ topic: String, _ index: PartitionIndex) -> ConsumerPartition? {
+        let name = TopicPartition(topic: topic, partition: index)
+        let place = self.partitions.partitioningIndex { TopicPartition(topic: $0.topic, partition: $0.index) >= name }
+        return self.partitions[place...].first.flatMap { $0.topic == topic && $0.index == index ? $0 : nil }
     }
 
     /// Stops the consumer. Nothing more is delivered. Only on the loop.
