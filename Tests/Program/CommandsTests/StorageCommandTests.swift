@@ -128,12 +128,11 @@ struct StorageCommandTests {
         #expect(ids.allSatisfy { $0.utf8.count == 23 && $0.hasSuffix("\n") && !$0.hasPrefix("-") })
     }
 
-    @Test(
-        "every command has a help page",
-        arguments: [
-            [], ["storage"], ["storage", "format"], ["storage", "info"], ["storage", "random-uuid"], ["completion"],
-            ["completion", "bash"],
-        ])
+    private static func paths(below command: CommandDeclaration) -> [[String]] {
+        [[]] + command.commands.flatMap { child in self.paths(below: child).map { [child.name] + $0 } }
+    }
+
+    @Test("every command has a help page", arguments: Self.paths(below: ApusProgram.declaration))
     func help(path: [String]) {
         let written = Mutex("")
         let terminal = Terminal(

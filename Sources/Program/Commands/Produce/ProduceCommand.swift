@@ -40,7 +40,7 @@ enum ProduceCommand {
         exclusive: [["--command-config", "--producer.config"]],
         examples: [
             "echo hello | apus produce --topic greetings", "apus produce -t users -K : < users.txt",
-            "echo 'trace:7|hello' | apus produce -t t --property parse.headers=true --property headers.delimiter='|'",
+            "printf 'trace:7\\thello\\n' | apus produce -t greetings --property parse.headers=true",
         ])
 
     private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {

@@ -5,7 +5,9 @@ package enum CommandHelp {
 
     /// The help of `command`. `path` has its names, beginning with the program.
     package static func page(for command: CommandDeclaration, path: [String]) -> String {
-        var sections = [self.usage(of: command, path: path), TextWrap.wrap(command.summary, width: self.width)]
+        var sections = [self.usage(of: command, path: path), command.summary].map {
+            TextWrap.wrap($0, width: self.width)
+        }
         if !command.discussion.isEmpty {
             let paragraphs = command.discussion.split(separator: "\n\n").map {
                 TextWrap.wrap(String($0), width: self.width)
