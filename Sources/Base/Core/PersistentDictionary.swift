@@ -27,7 +27,7 @@ public struct PersistentDictionary<Key: Hashable & Sendable, Value: Sendable>: S
     /// The keys in ascending order.
     @inlinable
     public func sortedKeys() -> [Key] where Key: Comparable {
-        // Metadata for all topics spends much of its time here, and `sort` is faster than `sorted`.
+        // `sort` is faster than `sorted`.
         var keys = Array(self.keys)
         keys.sort()
         return keys

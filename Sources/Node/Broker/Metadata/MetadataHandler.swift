@@ -48,7 +48,8 @@ struct MetadataHandler: Sendable {
             includesTopicOperations: message.includeTopicAuthorizedOperations)
 
         guard let wanted = message.topics, !(request.apiVersion == 0 && wanted.isEmpty) else {
-            self.answer(request, message, listing, names: listing.view.image.topicIDs.sortedKeys()[...], after: [])
+            self.answer(
+                request, message, listing, topics: self.metadata.sortedTopics(of: snapshot.image)[...], after: [])
             return
         }
         // Duplicate topics are answered once. The name of a topic with an id is ignored.
@@ -94,19 +95,19 @@ struct MetadataHandler: Sendable {
 
     /// Lists topics, a limited number in each turn of the loop, and responds when all are listed.
     private func answer(
-        _ request: Request, _ message: MetadataRequest, _ listing: TopicListing, names: ArraySlice<String>,
+        _ request: Request, _ message: MetadataRequest, _ listing: TopicListing, topics: ArraySlice<TopicImage>,
         after listed: [[MetadataResponse.MetadataResponseTopic]]
     ) {
-        let allowed = names.prefix(Self.topicsPerTurn).filter { request.mayList(.topic, $0) }
+        let allowed = topics.prefix(Self.topicsPerTurn).filter { request.mayList(.topic, $0.name) }
         // The parts are joined at the end, because each turn would otherwise copy all topics before it.
-        let parts = listed + [allowed.map { listing.topic(named: $0) }]
-        let rest = names.dropFirst(Self.topicsPerTurn)
+        let parts = listed + [allowed.map { listing.topic($0) }]
+        let rest = topics.dropFirst(Self.topicsPerTurn)
         guard !rest.isEmpty else {
             self.respond(request, message, listing, parts.flatMap(\.self))
             return
         }
         _ = request.loop.schedule(after: .zero) {
-            self.answer(request, message, listing, names: rest, after: parts)
+            self.answer(request, message, listing, topics: rest, after: parts)
         }
     }
 
@@ -204,14 +205,14 @@ private struct TopicListing: Sendable {
         return answer
     }
 
-    func topic(named name: String) -> MetadataResponse.MetadataResponseTopic {
+    private func topic(named name: String) -> MetadataResponse.MetadataResponseTopic {
         if let topic = self.view.image.topic(named: name) { return self.topic(topic) }
         var answer = self.refusal(TopicName.isValid(name) ? .unknownTopicOrPartition : .invalidTopicException, name)
         answer.isInternal = InternalTopic.isInternal(name)
         return answer
     }
 
-    private func topic(_ topic: TopicImage) -> MetadataResponse.MetadataResponseTopic {
+    func topic(_ topic: TopicImage) -> MetadataResponse.MetadataResponseTopic {
         var answer = MetadataResponse.MetadataResponseTopic()
         answer.name = topic.name
         answer.topicId = topic.id

@@ -18,14 +18,7 @@ package struct ListenerView {
     }
 
     /// The unfenced brokers with this listener, in ascending order of id.
-    var reachableBrokers: [(broker: BrokerRegistration, endpoint: Endpoint)] {
-        self.image.brokerIDs.compactMap { id in
-            guard let broker = self.image.brokers[id], !broker.isFenced,
-                let endpoint = broker.endpoint(listener: self.listener)
-            else { return nil }
-            return (broker, endpoint)
-        }
-    }
+    var reachableBrokers: [(broker: BrokerRegistration, endpoint: Endpoint)] { self.listedBrokers(with: []) }
 
     /// The reachable brokers and those of `fenced` with this listener, in ascending order of id.
     package func listedBrokers(with fenced: Set<NodeID>) -> [(broker: BrokerRegistration, endpoint: Endpoint)] {

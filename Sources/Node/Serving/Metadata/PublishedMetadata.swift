@@ -38,6 +38,7 @@ package final class PublishedMetadata: Sendable {
     private let waiters = Mutex(Waiters())
     private let quorumLevel = Atomic<Int16>(0)
     private let replayed = Mutex<Offset>(0)
+    private let listed = Mutex<(topics: PersistentDictionary<TopicID, TopicImage>, sorted: [TopicImage])>(([:], []))
 
     /// How long a response waits for its change to be published. This node lags that much only if its disk hangs or it is
     /// cut off from the metadata log. The client should then learn before its own timeout that the change is committed.
@@ -48,6 +49,15 @@ package final class PublishedMetadata: Sendable {
     }
 
     package var current: Snapshot { self.snapshot.withLock { $0 } }
+
+    /// The topics of `image`, sorted by name. The list is kept until a topic changes, because sorting many topics costs more
+    /// than describing them.
+    package func sortedTopics(of image: MetadataImage) -> [TopicImage] {
+        let known = self.listed.withLock { $0 }
+        let sorted = known.topics == image.topics ? known.sorted : image.topics.values.sorted { $0.name < $1.name }
+        self.listed.withLock { $0 = (image.topics, sorted) }
+        return sorted
+    }
 
     /// The offset after the last committed record that this node has read. `current` reaches it when the replicas have
     /// applied that record.
