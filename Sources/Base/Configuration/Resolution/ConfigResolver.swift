@@ -19,14 +19,12 @@ package struct ConfigResolver: Sendable {
             if let first = chain.first {
                 synonyms = self.synonyms(of: first, names: chain, isSensitive: key.isSensitive).filter(self.isUsable)
             }
-            let value = config.value(overrides: overrides, layers: self.layers).text
-            if overrides[key.name] != nil {
-                synonyms.insert(.init(name: key.name, value: value, source: .dynamicTopic), at: 0)
-            }
+            let value = config.value(overrides: [:], layers: self.layers).text
             return DescribedConfig(
                 name: key.name, value: key.isSensitive ? nil : value, source: synonyms.first?.source ?? .defaultValue,
                 type: key.type, isReadOnly: false, isSensitive: key.isSensitive, synonyms: synonyms,
-                documentation: key.documentation)
+                documentation: key.documentation
+            ).overridden(by: overrides[key.name], from: .dynamicTopic, key: key)
         }
     }
 
@@ -40,14 +38,11 @@ package struct ConfigResolver: Sendable {
             if ConfigTable.broker[brokerName] == nil {
                 synonyms = [.init(name: key.name, value: key.defaultText, source: .defaultValue)]
             }
-            if let text = overrides[key.name] {
-                let value = Self.shown(text, of: key)
-                synonyms.insert(.init(name: key.name, value: value, source: .dynamicGroup), at: 0)
-            }
             return DescribedConfig(
                 name: key.name, value: synonyms.first?.value ?? key.defaultText,
                 source: synonyms.first?.source ?? .defaultValue, type: key.type, isReadOnly: false, isSensitive: false,
-                synonyms: synonyms, documentation: key.documentation)
+                synonyms: synonyms, documentation: key.documentation
+            ).overridden(by: overrides[key.name], from: .dynamicGroup, key: key)
         }
     }
 
@@ -145,22 +140,17 @@ package struct ConfigResolver: Sendable {
 
     /// The values of `names` with their sources, in order of precedence, beginning with the first source of `name`.
     private func synonyms(of name: String, names: [String], isSensitive: Bool) -> [DescribedConfig.Synonym] {
-        let properties = self.layers.properties.values
-        let sources: [(ConfigSource, [String: String])] = [
-            (.dynamicBroker, self.layers.dynamicBroker), (.dynamicDefaultBroker, self.layers.dynamicDefault),
-            (.staticBroker, properties),
-        ]
         var synonyms: [DescribedConfig.Synonym] = []
-        for (source, values) in sources {
+        func add(_ source: ConfigSource, _ text: (String) -> String?) {
             for candidate in names {
-                guard let value = values[candidate] else { continue }
+                guard let value = text(candidate) else { continue }
                 synonyms.append(.init(name: candidate, value: isSensitive ? nil : value, source: source))
             }
         }
-        for candidate in names {
-            guard let value = ConfigTable.broker[candidate]?.defaultValue.text else { continue }
-            synonyms.append(.init(name: candidate, value: isSensitive ? nil : value, source: .defaultValue))
-        }
+        add(.dynamicBroker) { self.layers.dynamicBroker[$0] }
+        add(.dynamicDefaultBroker) { self.layers.dynamicDefault[$0] }
+        add(.staticBroker) { self.layers.properties[$0]?.value }
+        add(.defaultValue) { ConfigTable.broker[$0]?.defaultValue.text }
         return Array(synonyms.drop { $0.name != name })
     }
 }

@@ -14,6 +14,7 @@ struct DescribeConfigsHandler: Sendable {
     let configuration: BrokerConfiguration
     let metadata: PublishedMetadata
     let loggers: NodeLoggers
+    let inherited = InheritedConfigs()
 
     /// The maximum number of groups and subscriptions in a request. Every name has configurations, even if it is not in
     /// use, so that a small request could have a response of any size.
@@ -155,7 +156,8 @@ struct DescribeConfigsHandler: Sendable {
                 return .failure(Refusal(code: .invalidRequest, message: "Group name must not be empty"))
             }
             let overrides = image.configuration(of: ConfigResource(kind: .group, name: resource.resourceName))
-            return .success(self.resolver(image).group(overrides: overrides, names: names))
+            return .success(
+                self.inherited.configs(of: .group, self.resolver(image), overrides: overrides, names: names))
         case .brokerLogger:
             let refusal = self.loggers.refusal(ofResource: resource.resourceName)
             return refusal.map { .failure(Refusal(code: .invalidRequest, message: $0)) }
@@ -173,14 +175,11 @@ struct DescribeConfigsHandler: Sendable {
         }
     }
 
-    /// The default minimum is shown as a default of the cluster, so that tools do not take it for a config of the topic.
     private func describe(topic: String, names: Set<String>?, _ image: MetadataImage) -> [DescribedConfig] {
         let stored = image.configuration(of: .topic(topic))
-        var layers = self.resolver(image).layers
-        if DefaultReplication.hasDefaultMinimum(stored) {
-            layers.dynamicDefault[DefaultReplication.minimumKey] = stored[DefaultReplication.minimumKey]
-        }
-        return ConfigResolver(layers: layers).topic(overrides: DefaultReplication.chosen(among: stored), names: names)
+        return self.inherited.configs(
+            of: DefaultReplication.hasDefaultMinimum(stored) ? .topicWithDefaultMinimum : .topic, self.resolver(image),
+            overrides: DefaultReplication.chosen(among: stored), names: names)
     }
 
     /// A replication factor that is not set is shown as the number of replicas that a topic would get now.

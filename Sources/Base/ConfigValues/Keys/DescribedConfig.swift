@@ -26,11 +26,34 @@ package struct DescribedConfig: Hashable, Sendable {
         self.documentation = documentation
     }
 
+    /// This inherited config for a topic or a group whose own value is `text`. Nil changes nothing.
+    package func overridden(by text: String?, from source: ConfigSource, key: ConfigKey) -> DescribedConfig {
+        guard let text else { return self }
+        let value: String?
+        do {
+            value = try key.parse(text).text
+        } catch {
+            // Another version has accepted it. A topic then uses what it inherits.
+            value = source == .dynamicTopic ? self.value : text
+        }
+        var config = self
+        config.value = self.isSensitive ? nil : value
+        config.source = source
+        config.synonyms.insert(Synonym(name: self.name, value: value, source: source), at: 0)
+        return config
+    }
+
     package struct Synonym: Hashable, Sendable {
         package var name: String
         /// Nil for secrets.
         package var value: String?
         package var source: ConfigSource
+
+        package init(name: String, value: String?, source: ConfigSource) {
+            self.name = name
+            self.value = value
+            self.source = source
+        }
     }
 }
 
