@@ -1,8 +1,34 @@
+import Administration
 import Core
+import Metadata
+import Networking
 import Simulation
 import Testing
 
 struct AdministrationRouteTests {
+    @Test("one quota, user or role can be read without the others")
+    func readByName() throws {
+        try APICluster.run { api in
+            let entities: [[String: String?]] = [["user": "a"], ["user": nil], ["user": "a", "client-id": nil]]
+            try api.withKafka { cluster in
+                let admin = Admin(cluster)
+                for entity in entities { try await admin.alterClientQuotas(of: entity, to: ["request_percentage": 90]) }
+                for name in ["a", "b"] {
+                    try await admin.setScramCredential(of: name, .sha256, password: "secret", iterations: 4096)
+                    try await admin.changeRole(name, adding: [Principal(type: Principal.userType, name: name)])
+                }
+            }
+            api.pass(.seconds(1))
+            for entity in entities {
+                #expect(try api.withKafka { try await Admin($0).clientQuotas(of: entity) }.map(\.entity) == [entity])
+            }
+            for (name, found) in [("a", ["a"]), ("c", [])] {
+                #expect(try api.withKafka { try await Admin($0).scramUsers(named: name) }.map(\.name) == found)
+                #expect(try api.withKafka { try await Admin($0).roleMembers(of: name) }.map(\.role) == found)
+            }
+        }
+    }
+
     @Test("topics and configs are changed, listed in pages, and refused with the field at fault")
     func topics() throws {
         try APICluster.run { api in

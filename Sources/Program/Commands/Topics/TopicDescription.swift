@@ -9,6 +9,7 @@ struct TopicDescription: Sendable {
     var topic: TopicMetadata
     /// The partitions to show.
     var shown: [Int]
+    /// Its own configs, and those that the filters need.
     var settings: [DescribedSetting]
     /// The earliest and latest offset by partition, if requested. Only leaders know them.
     var offsets: [Int: (earliest: Offset, latest: Offset)]
@@ -73,7 +74,7 @@ struct TopicDescription: Sendable {
         let selection = try TopicSelection("--topic", parsed)
         let id = parsed.value("--topic-id")
         guard id.map({ KafkaUUID($0) != nil }) ?? true else { throw parsed.invalid("--topic-id", "the id of a topic") }
-        let withOffsets = parsed.has("--offsets")
+        let needsOverrides = parsed.has("--topics-with-overrides")
         let filters = self.filters.filter { parsed.has($0.flag) }
         let isFiltered = !filters.isEmpty
         let session = try ClientSession(parsed)
@@ -86,19 +87,23 @@ struct TopicDescription: Sendable {
             let topics = try await selection.topics(admin).filter { id == nil || $0.id.description == id }
             let moves = await self.moves(of: topics, impatient, terminal)
             let mirrors = await self.mirrors(admin, terminal)
-            for topic in topics where !topic.isInternal || !parsed.has("--exclude-internal") {
+            let chosen = parsed.has("--exclude-internal") ? topics.filter { !$0.isInternal } : topics
+            let outcomes = try await admin.settings(
+                of: chosen.map { .topic($0.name) }, inherited: ["min.insync.replicas", CloudConfigKey.storage])
+            for (topic, outcome) in zip(chosen, outcomes)
+            where outcome.error?.code != .refused(.unknownTopicOrPartition) {
                 var description = TopicDescription(
-                    topic: topic, shown: [], settings: try await admin.settings(of: topic.name), offsets: [:],
-                    zones: zones, moves: moves, mirrors: mirrors)
-                if parsed.has("--topics-with-overrides"), !description.settings.contains(where: \.isOwn) { continue }
+                    topic: topic, shown: [], settings: try outcome.result.get(), offsets: [:], zones: zones,
+                    moves: moves, mirrors: mirrors)
+                if needsOverrides, !description.settings.contains(where: \.isOwn) { continue }
                 let shown = topic.partitions.indices.filter { index in
                     filters.allSatisfy { $0.fits(description, index) }
                 }
                 description.shown = shown
                 if isFiltered && description.shown.isEmpty { continue }
-                if withOffsets { description.offsets = try await self.offsets(of: topic, description.shown, admin) }
                 found.append(description)
             }
+            if parsed.has("--offsets") { try await self.addOffsets(to: &found, admin) }
             return (found, topics.map(\.name))
         }
         if parsed.has("--json") {
@@ -159,20 +164,22 @@ struct TopicDescription: Sendable {
         return zones
     }
 
-    private static func offsets(
-        of topic: TopicMetadata, _ partitions: [Int], _ admin: Admin
-    ) async throws -> [Int: (earliest: Offset, latest: Offset)] {
+    private static func addOffsets(to descriptions: inout [TopicDescription], _ admin: Admin) async throws {
         var earliest: [TopicPartition: StartPosition] = [:]
-        for index in partitions where topic.partitions[index].leader >= 0 {
-            earliest[TopicPartition(topic: topic.name, partition: PartitionIndex(Int32(index)))] = .earliest
+        var places: [String: Int] = [:]
+        for (place, description) in descriptions.enumerated() {
+            let topic = description.topic
+            places[topic.name] = place
+            for index in description.shown where topic.partitions[index].leader >= 0 {
+                earliest[TopicPartition(topic: topic.name, partition: PartitionIndex(Int32(index)))] = .earliest
+            }
         }
         let begins = try await admin.listOffsets(earliest)
         let ends = try await admin.listOffsets(earliest.mapValues { _ in .latest })
-        var offsets: [Int: (earliest: Offset, latest: Offset)] = [:]
-        for (partition, begin) in begins {
-            offsets[Int(partition.partition.rawValue)] = (begin.offset, ends[partition]?.offset ?? .unknown)
+        for (name, begin) in begins {
+            guard let place = places[name.topic] else { continue }
+            descriptions[place].offsets[Int(name.partition.rawValue)] = (begin.offset, ends[name]?.offset ?? .unknown)
         }
-        return offsets
     }
 
     var text: String {

@@ -21,11 +21,21 @@ package struct ClientQuota: Hashable, Sendable {
 }
 
 extension Admin {
-    /// All client quotas, in the order of the response.
+    /// All client quotas, in the order of the response, or only those of `entity`.
     ///
     /// - Throws: `refused`, for example with `clusterAuthorizationFailed`, or the errors of `ClusterClient.request`.
-    package func clientQuotas() async throws(ClientError) -> [ClientQuota] {
-        let response = try await self.cluster.request(DescribeClientQuotasRequest(), timeout: self.timeout)
+    package func clientQuotas(of entity: [String: String?]? = nil) async throws(ClientError) -> [ClientQuota] {
+        var request = DescribeClientQuotasRequest()
+        request.strict = entity != nil
+        request.components = (entity ?? [:]).sorted { $0.key < $1.key }.map { type, name in
+            var component = DescribeClientQuotasRequest.ComponentData()
+            component.entityType = type
+            // 0 is an exact name, and 1 the default.
+            component.matchType = name == nil ? 1 : 0
+            component.match = name
+            return component
+        }
+        let response = try await self.cluster.request(request, timeout: self.timeout)
         guard response.errorCode == .noError else {
             throw .refused(response.errorCode, response.errorMessage, "listing quotas")
         }

@@ -7,7 +7,7 @@ extension Admin {
     package func cloudTopics(among topics: [TopicMetadata]) async throws(ClientError) -> Set<String> {
         let names = topics.filter { $0.partitions.first?.replicas.count == 1 }.map(\.name)
         guard !names.isEmpty else { return [] }
-        let outcomes = try await self.outcomes(of: names.map { .topic($0) }, names: [CloudConfigKey.storage])
+        let outcomes = try await self.settings(of: names.map { .topic($0) }, names: [CloudConfigKey.storage])
         var found: Set<String> = []
         for (name, outcome) in zip(names, outcomes) {
             guard case .success(let settings) = outcome.result else { continue }

@@ -33,7 +33,7 @@ extension Admin {
         let defaults = isReset ? try await self.guardedDefaults() : []
         let topics = source == .topic ? [owner] : try await self.topics().map { SettingOwner.topic($0.name) }
         var concerned: [(topic: String, losses: [String])] = []
-        for outcome in try await self.settings(of: topics)
+        for outcome in try await self.settings(of: topics, inherited: ConfigLosses.guarded)
         where outcome.error?.code != .refused(.unknownTopicOrPartition) {
             var effective: [String: String] = [:]
             var changed: [String: String?] = [:]

@@ -12,11 +12,13 @@ package struct DescribedRole: Equatable, Sendable {
 }
 
 extension Admin {
-    /// The members of all roles, sorted. A cluster that does not support roles has none.
+    /// The members of all roles, or only of `role`, sorted. A cluster that does not support roles has none.
     ///
     /// - Throws: `refused` without Describe on the cluster, or the errors of `ClusterClient.request`.
-    package func roleMembers(at target: RequestTarget = .anyBroker) async throws(ClientError) -> [RoleMember] {
-        let configs = try await self.roleConfigs(named: nil, at: target)
+    package func roleMembers(of role: String? = nil, at target: RequestTarget = .anyBroker) async throws(ClientError)
+        -> [RoleMember]
+    {
+        let configs = try await self.roleConfigs(of: role ?? "", named: nil, at: target)
         return configs.compactMap { RoleMember($0.name) }.sorted()
     }
 
@@ -35,10 +37,11 @@ extension Admin {
 
     /// Empty if the broker does not support roles.
     private func roleConfigs(
-        named names: [String]?, at target: RequestTarget
+        of role: String = "", named names: [String]?, at target: RequestTarget
     ) async throws(ClientError) -> [DescribeConfigsResponse.DescribeConfigsResourceResult] {
         var resource = DescribeConfigsRequest.DescribeConfigsResource()
         resource.resourceType = ConfigResource.Kind.role.rawValue
+        resource.resourceName = role
         resource.configurationKeys = names
         var request = DescribeConfigsRequest()
         request.resources = [resource]

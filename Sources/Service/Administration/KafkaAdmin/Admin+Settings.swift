@@ -22,16 +22,6 @@ extension Admin {
         try await self.describe([.allBrokers], names: nil).first ?? []
     }
 
-    /// The configs of each owner by name, including inherited ones, in the order of `owners`.
-    ///
-    /// - Parameter isDetailed: also requests synonyms and documentation.
-    /// - Throws: the errors of `ClusterClient.request` if no broker responds.
-    package func settings(
-        of owners: [SettingOwner], isDetailed: Bool = false
-    ) async throws(ClientError) -> [AdminOutcome<SettingOwner, [DescribedSetting]>] {
-        try await self.outcomes(of: owners, names: nil, isDetailed: isDetailed)
-    }
-
     /// The groups that have configs or members, sorted.
     package func configurableGroups() async throws(ClientError) -> [String] {
         let configured = try await self.names(of: SettingOwner.group("").resourceType, "listing group configs")
@@ -85,15 +75,21 @@ extension Admin {
     func describe(
         _ owners: [SettingOwner], names: [String]?
     ) async throws(ClientError) -> [[DescribedSetting]] {
-        try await self.outcomes(of: owners, names: names).map { outcome throws(ClientError) in
+        try await self.settings(of: owners, names: names).map { outcome throws(ClientError) in
             if owners.count > 1, outcome.error?.code == .refused(.unknownTopicOrPartition) { return [] }
             return try outcome.result.get()
         }
     }
 
-    /// - Parameter names: nil for all configs.
-    func outcomes(
-        of owners: [SettingOwner], names: [String]?, isDetailed: Bool = false
+    /// The configs of each owner by name, in the order of `owners`.
+    ///
+    /// - Parameters:
+    ///   - names: the configs to ask for; nil for all.
+    ///   - inherited: the configs that are included even if the owner inherits them; nil for all.
+    ///   - isDetailed: also requests synonyms and documentation.
+    /// - Throws: the errors of `ClusterClient.request` if no broker responds.
+    package func settings(
+        of owners: [SettingOwner], names: [String]? = nil, inherited: Set<String>? = nil, isDetailed: Bool = false
     ) async throws(ClientError) -> [AdminOutcome<SettingOwner, [DescribedSetting]>] {
         try await self.inBatches(owners) { (owners, target) async throws(ClientError) in
             var request = DescribeConfigsRequest()
@@ -108,20 +104,10 @@ extension Admin {
             let results = Dictionary(response.results.map { ($0.resourceName, $0) }, uniquingKeysWith: { $1 })
             return owners.map { owner in
                 let result = results[owner.resourceName]
-                let settings = (result?.configs ?? []).map { config in
-                    DescribedSetting(
-                        name: config.name, value: config.value,
-                        isOwn: config.configSource == owner.ownSource.rawValue
-                            || config.configSource < 0 && !config.isDefault,
-                        source: .init(rawValue: config.configSource) ?? .unknown, isSensitive: config.isSensitive,
-                        isReadOnly: config.readOnly,
-                        synonyms: config.synonyms.map {
-                            .init(name: $0.name, value: $0.value, source: .init(rawValue: $0.source) ?? .unknown)
-                        }, documentation: isDetailed ? config.documentation : nil)
-                }
+                let settings = result?.settings(
+                    ownSource: owner.ownSource, inherited: inherited, isDetailed: isDetailed)
                 return AdminOutcome(
-                    owner, result?.errorCode, result?.errorMessage, "describing \(owner)",
-                    settings.sorted { $0.name < $1.name })
+                    owner, result?.errorCode, result?.errorMessage, "describing \(owner)", settings ?? [])
             }
         }
     }

@@ -29,10 +29,14 @@ package enum PasswordMatch: Equatable, Sendable {
 }
 
 extension Admin {
-    /// All users with SCRAM credentials, sorted by name.
-    package func scramUsers() async throws(ClientError) -> [ScramUser] {
+    /// All users with SCRAM credentials, sorted by name, or only the one with `name`.
+    package func scramUsers(named name: String? = nil) async throws(ClientError) -> [ScramUser] {
         var request = DescribeUserScramCredentialsRequest()
-        request.users = nil
+        request.users = name.map { name in
+            var user = DescribeUserScramCredentialsRequest.UserName()
+            user.name = name
+            return [user]
+        }
         let response = try await self.cluster.request(request, timeout: self.timeout)
         guard response.errorCode == .noError else {
             throw .explained(response.errorCode, response.errorMessage, "listing users")

@@ -16,12 +16,12 @@ package struct AdminOutcome<Subject: Sendable, Value: Sendable>: Sendable {
     /// The outcome of a broker's answer: `value`, unless there is an error code.
     ///
     /// - Parameter code: nil if the response lacks the item.
-    init(_ subject: Subject, _ code: ErrorCode?, _ words: String?, _ what: String, _ value: Value) {
+    init(_ subject: Subject, _ code: ErrorCode?, _ words: String?, _ what: @autoclosure () -> String, _ value: Value) {
         guard code != .noError else {
             self.init(subject, .success(value))
             return
         }
-        self.init(subject, .failure(.explained(code ?? .unknownServerError, words, what)))
+        self.init(subject, .failure(.explained(code ?? .unknownServerError, words, what())))
     }
 
     /// Nil after a success.

@@ -65,43 +65,6 @@ package enum SettingOwner: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// A config with its value and source.
-package struct DescribedSetting: Hashable, Sendable {
-    package var name: String
-    /// Nil for a password.
-    package var value: String?
-    /// Whether the value is set for this entity and not inherited.
-    package var isOwn: Bool
-    package var source: Source
-    /// Whether the broker hides the value.
-    package var isSensitive: Bool
-    /// Whether only a restart can change the value.
-    package var isReadOnly: Bool
-    /// The values that this one hides, after itself. Only in detailed descriptions, like `documentation`.
-    package var synonyms: [Synonym] = []
-    package var documentation: String?
-
-    package struct Synonym: Hashable, Sendable {
-        package var name: String
-        package var value: String?
-        package var source: Source
-    }
-
-    /// Where a value is set. The raw value is the same as in DescribeConfigs.
-    package enum Source: Int8, Sendable, CaseIterable {
-        case unknown = 0
-        case topic = 1
-        case broker = 2
-        case allBrokers = 3
-        /// The broker's `server.properties`.
-        case file = 4
-        case builtIn = 5
-        case logger = 6
-        case clientMetrics = 7
-        case group = 8
-    }
-}
-
 /// A change of a config.
 package struct SettingChange: Hashable, Sendable {
     package var name: String

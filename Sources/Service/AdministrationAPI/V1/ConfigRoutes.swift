@@ -1,6 +1,6 @@
 package import API
-package import Administration
-import Client
+import Administration
+package import Client
 import Configuration
 import Core
 

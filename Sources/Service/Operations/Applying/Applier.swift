@@ -195,6 +195,7 @@ package struct Applier: Sendable {
         }
         var added: [SetFact] = []
         var removed: [SetFact] = []
+        let replacements = intents.filter { $0.verb == .replacing }
         for step in steps {
             let facts = plan.facts[step.key, default: []]
             if let id = writer.createdIDs[step.key], !facts.contains(SetFact(set, .replacing, step.key)) {
@@ -202,7 +203,7 @@ package struct Applier: Sendable {
                 removed += facts.filter { $0.verb == .created } + [SetFact(set, .attempted, step.key)]
             }
             guard interruption == nil, writer.failures[step.key] == nil else { continue }
-            removed += intents.filter { $0.verb == .replacing }
+            removed += replacements
             if step.action == .delete { removed += facts.filter { $0.verb != .declares } }
         }
         try await log.write(added, withdrawing: removed)

@@ -22,7 +22,7 @@ package struct ApplyOptions: Sendable {
 package struct ObservedCluster: Sendable {
     /// A schema has those of the declared versions that are registered.
     package var resources: [ResourceKey: Resource] = [:]
-    /// By topic, the values of the configs that can lose records, including inherited ones.
+    /// For the topics that differ from their files, the configs that can lose records, including inherited ones.
     package var effectiveConfigs: [String: [String: String]] = [:]
     /// For each broker, its defaults of these configs. Empty unless all brokers have told them.
     package var defaultConfigs: [[String: String]] = []
@@ -82,6 +82,8 @@ package struct ApplyPlan: Sendable {
     package private(set) var withdrawn: [SetFact] = []
     let state: ObservedCluster
     let facts: [ResourceKey: [SetFact]]
+    /// Whether the ACLs of each role allow, deny, or both.
+    let rolePermissions: [String: Set<AccessPermission>]
     private let options: ApplyOptions
 
     /// A file that omits one of these accepts any value.
@@ -95,6 +97,9 @@ package struct ApplyPlan: Sendable {
         self.state = state
         self.options = options
         self.facts = Dictionary(grouping: state.facts, by: \.key)
+        self.rolePermissions = state.resources.values.reduce(into: [:]) { permissions, resource in
+            if let acl = resource.acl, let role = acl.role { permissions[role, default: []].insert(acl.permission) }
+        }
         let declared = Set(resources.map(\.key))
         precondition(declared.count == resources.count, "a resource is declared twice")
         let known = Set(state.facts.filter { $0.set == options.set }.map(\.key))
@@ -124,14 +129,15 @@ package struct ApplyPlan: Sendable {
         let created = Set(self.steps.filter { $0.action == .create }.compactMap(\.resource.declaredUser))
         let settled = declared.union(pruned.map(\.key))
         var revoked: Set<ResourceKey> = []
-        for (key, old) in self.state.resources.sorted(by: { $0.key < $1.key }) where !settled.contains(key) {
-            let holders = self.state.holders(of: old).filter(users.contains)
+        let others = self.state.resources.filter { !settled.contains($0.key) && !self.holders(of: $0.value).isEmpty }
+        for (key, old) in others.sorted(by: { $0.key < $1.key }) {
+            let holders = self.holders(of: old).filter(users.contains)
             guard !holders.isEmpty, self.otherSet(declaring: key) == nil,
                 !self.state.unknownRecords.contains(where: { $0.mayConcern(key) })
             else { continue }
             let right = key.kind == .acl ? "\(key)" : "\(key) of \(holders.map(\.description).joined(separator: ", "))"
             if key.kind == .acl { revoked.insert(key) }
-            if self.state.denies(old) {
+            if self.denies(old) {
                 self.surplus.append(
                     "\(right) is not in the files, and has a denial; use 'apus roles remove', or declare it")
             } else if self.facts[key, default: []].contains(where: { $0.verb == .keeps }) {
@@ -270,7 +276,7 @@ package struct ApplyPlan: Sendable {
             self.notes.append("\(key) is not in the files, and stays: its last file said to keep it")
         } else if TopicRules.isProtected(old) {
             self.notes.append("\(key) is not in the files, and stays: it is protected against deletion")
-        } else if self.state.denies(old) {
+        } else if self.denies(old) {
             self.notes.append("\(key) is not in the files, and stays: pruning lifts no denial")
         } else if self.state.copies[key] != nil {
             self.notes.append("\(key) is not in the files, and stays: a mirror manages it")
@@ -286,7 +292,7 @@ package struct ApplyPlan: Sendable {
                 losses.append("its table is deleted")
             }
             self.steps.append(ApplyStep(action: .delete, resource: old, old: old, losses: losses))
-        } else if !self.state.holders(of: old).isEmpty {
+        } else if !self.holders(of: old).isEmpty {
             self.surplus.append("\(key) is not in the files; --prune removes it")
         } else {
             self.notes.append("\(key) is not in the files; --prune deletes it")
@@ -295,7 +301,7 @@ package struct ApplyPlan: Sendable {
 
     /// Whether an ACL that has left the files still grants something, and no file accounts for that.
     private func isAbandonedRight(_ old: Resource) -> Bool {
-        guard old.acl != nil, !self.options.prunesAll, !self.state.holders(of: old).isEmpty else { return false }
+        guard old.acl != nil, !self.options.prunesAll, !self.holders(of: old).isEmpty else { return false }
         let facts = self.facts[old.key, default: []]
         return facts.contains(SetFact(self.options.set, .declares, old.key))
             && !facts.contains(where: { $0.verb == .keeps }) && self.otherSet(declaring: old.key) == nil

@@ -21,12 +21,14 @@ struct ClusterReader {
 
     /// Adds at least those of the resources that exist.
     ///
-    /// - Parameter wanted: of one kind; nil for all, except for schemas and connectors.
-    mutating func read(_ kind: ResourceKind, _ wanted: [Resource]?) async throws {
+    /// - Parameters:
+    ///   - wanted: of one kind; nil for all, except for schemas and connectors.
+    ///   - only: the one user, quota or role to ask for, instead of listing all.
+    mutating func read(_ kind: ResourceKind, _ wanted: [Resource]?, only: Resource? = nil) async throws {
         switch kind {
         case .topic: try await self.readTopics(wanted)
         case .user:
-            for user in try await self.admin.scramUsers() {
+            for user in try await self.admin.scramUsers(named: only?.key.name) {
                 var fields = ["mechanisms": JSONValue(words: user.credentials.map { $0.function.mechanism.rawValue })]
                 let counts = Set(user.credentials.map(\.iterations))
                 if counts.count == 1, let count = counts.first { fields["iterations"] = .integer(Int64(count)) }
@@ -34,7 +36,7 @@ struct ClusterReader {
             }
             for user in wanted ?? [] where user.isManaged { try await self.comparePassword(of: user) }
         case .quota:
-            for quota in try await self.admin.clientQuotas() where !quota.values.isEmpty {
+            for quota in try await self.admin.clientQuotas(of: only?.quotaEntity) where !quota.values.isEmpty {
                 var fields = quota.values.mapValues { JSONValue(rate: $0) }
                 for (field, type) in ClientQuota.parts {
                     if let name = quota.entity[type] ?? nil { fields[field] = .string(name) }
@@ -61,7 +63,7 @@ struct ClusterReader {
                 self.add(resource)
             }
         case .role:
-            let all = try await self.admin.roleMembers()
+            let all = try await self.admin.roleMembers(of: only?.key.name)
             for (name, members) in Dictionary(grouping: all, by: { $0.role }) {
                 self.add(Resource(.role, name, ["members": JSONValue(words: members.map { $0.member.description })]))
             }
@@ -120,39 +122,36 @@ struct ClusterReader {
             !$0.isInternal && !TopicRules.isReserved($0.name)
         }
         var moving: Set<String>?
-        // A description has all configs, so only those of one request are kept at a time.
-        for batch in topics.batches(upTo: 500) {
-            let outcomes = try await self.admin.settings(of: batch.map { SettingOwner.topic($0.name) })
-            for (topic, outcome) in zip(batch, outcomes) where outcome.error?.code != .refused(.unknownTopicOrPartition)
-            {
-                if wanted == nil, outcome.error?.code == .refused(.topicAuthorizationFailed) {
-                    self.deniedTopics.append(topic.name)
-                    continue
-                }
-                var resource = Resource(.topic, topic.name, ["partitions": .integer(Int64(topic.partitions.count))])
-                resource.id = topic.id.description
-                var effective: [String: String] = [:]
-                for setting in try outcome.result.get() {
-                    guard let value = setting.value else { continue }
-                    if setting.isOwn { resource.configs[setting.name] = TopicRules.normalized(setting.name, value) }
-                    if ConfigLosses.guarded.contains(setting.name) {
-                        effective[setting.name] = resource.configs[setting.name] ?? value
-                    }
-                }
-                if resource.configs["apus.storage"] != "cloud",
-                    let count = topic.partitions.map({ $0.replicas.count }).min()
-                {
-                    resource.fields["replicas"] = .integer(Int64(count))
-                    if let factor = declared[topic.name]?.fields["replicas"]?.integer, factor != Int64(count) {
-                        if moving == nil {
-                            moving = Set(try await self.admin.runningMoves().map { $0.partition.topic })
-                        }
-                        if moving?.contains(topic.name) == true { resource.fields["replicas"] = nil }
-                    }
-                }
-                self.state.effectiveConfigs[topic.name] = effective
-                self.add(resource)
+        let outcomes = try await self.admin.settings(
+            of: topics.map { .topic($0.name) }, inherited: wanted == nil ? [] : ConfigLosses.guarded)
+        for (topic, outcome) in zip(topics, outcomes) where outcome.error?.code != .refused(.unknownTopicOrPartition) {
+            if wanted == nil, outcome.error?.code == .refused(.topicAuthorizationFailed) {
+                self.deniedTopics.append(topic.name)
+                continue
             }
+            var resource = Resource(.topic, topic.name, ["partitions": .integer(Int64(topic.partitions.count))])
+            resource.id = topic.id.description
+            let settings = try outcome.result.get()
+            for setting in settings where setting.isOwn {
+                resource.configs[setting.name] = setting.value.map { TopicRules.normalized(setting.name, $0) }
+            }
+            if let configs = declared[topic.name]?.configs, configs != resource.configs {
+                self.state.effectiveConfigs[topic.name] = settings.reduce(into: [:]) {
+                    $0[$1.name] = resource.configs[$1.name] ?? $1.value
+                }
+            }
+            if resource.configs["apus.storage"] != "cloud",
+                let count = topic.partitions.map({ $0.replicas.count }).min()
+            {
+                resource.fields["replicas"] = .integer(Int64(count))
+                if let factor = declared[topic.name]?.fields["replicas"]?.integer, factor != Int64(count) {
+                    if moving == nil {
+                        moving = Set(try await self.admin.runningMoves().map { $0.partition.topic })
+                    }
+                    if moving?.contains(topic.name) == true { resource.fields["replicas"] = nil }
+                }
+            }
+            self.add(resource)
         }
     }
 

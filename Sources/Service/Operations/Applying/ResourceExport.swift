@@ -97,12 +97,13 @@ package struct ResourceExport: Sendable {
         for name in reader.deniedTopics {
             self.notes.append("Topic \(name) is left out: your user lacks DescribeConfigs on it")
         }
-        for resource in reader.state.resources.values.sorted(by: { $0.key < $1.key }) {
-            let isAside: Bool = kind == .topic && resource.key.name.hasPrefix(AsideTopic.prefix)
-            let opensAside: Bool = resource.acl.map { $0.permission == .allow && ApplyPlan.isFromFailback($0) } ?? false
-            guard isAside || opensAside else { continue }
-            reader.state.resources[resource.key] = nil
-            self.notes.append("\(resource.key) is left out: it belongs to a failback")
+        let ofFailback = reader.state.resources.filter { key, resource in
+            let isAside: Bool = kind == .topic && key.name.hasPrefix(AsideTopic.prefix)
+            return isAside || resource.acl.map { $0.permission == .allow && ApplyPlan.isFromFailback($0) } == true
+        }
+        for key in ofFailback.keys.sorted() {
+            reader.state.resources[key] = nil
+            self.notes.append("\(key) is left out: it belongs to a failback")
         }
         guard kind == .topic else { return Array(reader.state.resources.values) }
         try await reader.readCopies()

@@ -111,7 +111,7 @@ extension Admin {
     /// Adds how the broker's `log.dirs` spells the paths.
     package func withEntries(_ reported: BrokerDirectories) async throws(ClientError) -> BrokerDirectories {
         let names = ["log.dirs", "log.dir"]
-        let configs = try await self.outcomes(of: [.broker(reported.broker)], names: names).first?.value ?? []
+        let configs = try await self.settings(of: [.broker(reported.broker)], names: names).first?.value ?? []
         let list = names.compactMap { name in configs.first { $0.name == name }?.value }.first ?? ""
         let entries = list.split(separator: ",").map(\.trimmed)
         var found = reported

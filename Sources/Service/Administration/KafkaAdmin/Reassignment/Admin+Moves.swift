@@ -153,7 +153,7 @@ extension Admin {
     /// Empty if the user may not describe the configs of the cluster, which moves do not otherwise need.
     private func listedBrokers(_ list: BrokerListConfig) async throws(ClientError) -> Set<NodeID> {
         let name = list.rawValue
-        let settings = try await self.outcomes(of: [.allBrokers], names: [name]).first?.value
+        let settings = try await self.settings(of: [.allBrokers], names: [name]).first?.value
         return BrokerListConfig.brokers(in: settings?.first { $0.name == name }?.value)
     }
 

@@ -20,7 +20,7 @@ extension Admin {
     func throttle(_ moves: [RunningMove], to rate: Int64) async throws(ClientError) {
         let copying = moves.filter { !$0.adding.isEmpty }
         let topics = Self.byTopic(copying, \.partition.topic)
-        let current = try await self.outcomes(
+        let current = try await self.settings(
             of: topics.map { .topic($0.topic) }, names: [Self.leaderList, Self.followerList])
         var changes: [(owner: SettingOwner, changes: [SettingChange])] = []
         for ((topic, moves), described) in zip(topics, current) {
@@ -65,7 +65,7 @@ extension Admin {
         of names: [String], from owners: [SettingOwner]
     ) async throws(ClientError) -> [(owner: SettingOwner, changes: [SettingChange])] {
         var removals: [(owner: SettingOwner, changes: [SettingChange])] = []
-        for outcome in try await self.outcomes(of: owners, names: names)
+        for outcome in try await self.settings(of: owners, names: names)
         where outcome.error?.code != .refused(.unknownTopicOrPartition) {
             let set = try outcome.result.get().filter { $0.isOwn && $0.value != "*" }
             if !set.isEmpty { removals.append((outcome.subject, set.map { SettingChange(.delete, $0.name, nil) })) }

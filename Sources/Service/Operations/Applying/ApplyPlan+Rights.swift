@@ -1,10 +1,10 @@
 import Metadata
 
-extension ObservedCluster {
+extension ApplyPlan {
     /// The principals to which an ACL or a role grants something.
     func holders(of resource: Resource) -> [Principal] {
         guard let acl = resource.acl else { return self.hasACL(.allow, of: resource) ? resource.members : [] }
-        guard acl.permission == .allow, !ApplyPlan.isFromFailback(acl), let holder = Principal(acl.principal) else {
+        guard acl.permission == .allow, !Self.isFromFailback(acl), let holder = Principal(acl.principal) else {
             return []
         }
         return [holder]
@@ -14,8 +14,7 @@ extension ObservedCluster {
     func denies(_ resource: Resource) -> Bool { resource.acl?.permission == .deny || self.hasACL(.deny, of: resource) }
 
     private func hasACL(_ permission: AccessPermission, of role: Resource) -> Bool {
-        guard role.key.kind == .role else { return false }
-        return self.resources.values.contains { $0.acl?.permission == permission && $0.acl?.role == role.key.name }
+        role.key.kind == .role && self.rolePermissions[role.key.name]?.contains(permission) == true
     }
 }
 

@@ -1,0 +1,60 @@
+"""What commands ask of a broker that has many topics, groups or other resources."""
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from cluster import wait_until
+from confluent_kafka import TopicPartition
+from mirrors import Broker, mirroring_broker
+
+AUTHORIZER = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"]
+COUNT = 8
+
+
+@pytest.fixture
+def broker(apus: str, tmp_path: Path) -> Iterator[Broker]:
+    with mirroring_broker(apus, tmp_path / "node", lambda port: AUTHORIZER) as broker:
+        yield broker
+
+
+def requests(broker: Broker, api: str) -> float:
+    return float(sum(broker.node.metric_values(f'apus_requests_total{{api="{api}",listener="PLAINTEXT"}}')))
+
+
+def test_describing_groups_takes_a_fetch_for_each_lag_and_each_log_of_offsets(broker: Broker) -> None:
+    broker.shell.run("topics create -t orders --partitions 1")
+    broker.shell.run("produce -t orders", input="a\nb\nc\n")
+    for index in range(COUNT):
+        broker.commit(f"g{index}", TopicPartition("orders", 0, 1))
+    rows = [row for group in broker.shell.json("groups describe --all-groups") for row in group["partitions"]]
+    assert [(row["lag"], row["lagSeconds"] is not None, row["unownedSince"] is not None) for row in rows] == [(2, True, True)] * COUNT
+    wait_until(lambda: requests(broker, "Fetch") >= COUNT + 2, 10, "the fetches are counted")
+    assert requests(broker, "Fetch") == COUNT + 2
+
+
+def test_topics_are_described_together(broker: Broker) -> None:
+    for index in range(COUNT):
+        broker.shell.run(f"topics create -t t{index} --partitions 1 --config retention.ms={index + 1}000000")
+    broker.shell.run("produce -t t1", input="a\n")
+    topics = broker.shell.json("topics describe --offsets")
+    assert [(topic["configs"], topic["partitions"][0]["latest"]) for topic in topics] == [
+        ({"retention.ms": f"{index + 1}000000"}, int(index == 1)) for index in range(COUNT)]
+    assert requests(broker, "DescribeConfigs") == 1
+    assert 0 < requests(broker, "ListOffsets") < COUNT
+
+
+@pytest.mark.parametrize("line", [
+    "{kind: Quota, user: NAME, producer_byte_rate: 2048}",
+    "{kind: User, name: NAME, mechanisms: [SCRAM-SHA-256], password: {file: password}}",
+    "{kind: Role, name: NAME, members: ['User:NAME']}"], ids=["quota", "user", "role"])
+def test_apply_reads_no_more_for_a_creation_when_more_exist(broker: Broker, tmp_path: Path, line: str) -> None:
+    (tmp_path / "password").write_text("secret")
+    sent = []
+    for count in (6, 60):
+        file = tmp_path / f"{count}.yaml"
+        file.write_text("".join(f"- {line.replace('NAME', f'{count}-{index}-' + 'n' * 100)}\n" for index in range(count)))
+        before = broker.node.metric('apus_network_sent_bytes_total{listener="PLAINTEXT"}')
+        broker.shell.run(f"apply {file} --set s{count}", seconds=120)
+        sent.append(broker.node.metric('apus_network_sent_bytes_total{listener="PLAINTEXT"}') - before)
+    assert sent[1] < 13 * sent[0]
