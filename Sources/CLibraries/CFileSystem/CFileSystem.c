@@ -13,14 +13,18 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-// Unlike a read with RWF_NOWAIT, this does not start to read the page.
-int apus_is_resident(int descriptor, int64_t offset) {
-    void *page = mmap(NULL, 1, PROT_READ, MAP_SHARED, descriptor, offset - offset % sysconf(_SC_PAGESIZE));
-    if (page == MAP_FAILED) return 1;
-    unsigned char state = 0;
-    int result = mincore(page, 1, &state);
-    munmap(page, 1);
-    return result == 0 ? state & 1 : 1;
+// Unlike a read with RWF_NOWAIT, this does not start to read a page. The first pages stand for the rest.
+int apus_is_cached(int descriptor, int64_t offset, size_t count) {
+    unsigned char states[256];
+    size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), page_count = (count + page_bytes - 1) / page_bytes, cached_count = 0;
+    if (page_count > sizeof states) page_count = sizeof states;
+    void *pages = mmap(NULL, page_count * page_bytes, PROT_READ, MAP_SHARED, descriptor, offset - offset % (int64_t)page_bytes);
+    if (pages == MAP_FAILED) return 1;
+    int result = mincore(pages, page_count * page_bytes, states);
+    munmap(pages, page_count * page_bytes);
+    if (result != 0) return 1;
+    for (size_t page = 0; page < page_count; page++) cached_count += states[page] & 1;
+    return 2 * cached_count > page_count;
 }
 
 void apus_bypass_cache(int descriptor) {

@@ -43,7 +43,7 @@ package struct MemoryShares: Hashable, Sendable {
             case .idleBuffers: (6, .max, 1)
             case .unwrittenRecords: (16, .max, 1)
             case .lateReads: (4, 128 << 20, 1)
-            case .unsentRecords: (4, 32 << 20, 1)
+            case .unsentRecords: (4, 64 << 20, 1)
             case .compactionKeys: (4, 128 << 20, 2)
             case .storeReads: (12, 128 << 20, 1)
             case .writeAheadObjects: (12, 128 << 20, 1)

@@ -41,7 +41,7 @@ public enum RecycledBlocks {
     /// Whether `trim` has anything to do.
     public static var hasFree: Bool { self.state.withLock { !$0.free.isEmpty } }
 
-    /// Returns the memory of the blocks that were not used since the last call to the system.
+    /// Gives the system the memory of the blocks that were unused since the last call.
     public static func trim() {
         let idle = self.state.withLock { state in
             let idle = Array(state.free.prefix(state.idleCount))

@@ -27,7 +27,7 @@ package final class EventLoop: Sendable {
         var hasEnded = false
     }
 
-    /// Like a `QueuedWork`, but it stays on the loop.
+    /// Like `QueuedWork`, but it stays on the loop.
     struct TimerAction {
         let run: () -> Void
     }

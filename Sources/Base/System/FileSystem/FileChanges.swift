@@ -29,7 +29,7 @@ public final class FileChanges: Sendable {
         var gathered = GatheredBytes()
     }
 
-    /// A direct write costs more than it saves up to this size, which is twice that of the largest entry of a journal.
+    /// A direct write costs more than it saves up to this size.
     private static let cachedBytesMax = 256 << 10
     /// The memory for more changes is not kept, because a broker may have many thousand logs.
     private static let keptCountMax = 4

@@ -5,7 +5,7 @@
 open class FileSystemPort: @unchecked Sendable {
     // Unchecked: no stored properties; subclasses have none or protect them with a lock.
 
-    /// The unit in which files are loaded into the page cache and evicted. Linux caches files in aligned pieces of up to this
+    /// The unit in which files are written out and evicted from the page cache. Linux caches files in aligned pieces of up to this
     /// size, and evicts only whole ones.
     open var cacheBlockBytes: Int { 2 << 20 }
 

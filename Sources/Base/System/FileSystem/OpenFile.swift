@@ -86,8 +86,8 @@ open class OpenFile: @unchecked Sendable {
     /// See `RegionFile.forEachSlice`.
     open func forEachSlice(at offset: Int64, count: Int, _ body: (ByteSlice) -> Void) {}
 
-    /// Whether the data at `offset` is in the page cache. Returns true if the file system does not tell.
-    open func isResident(at offset: Int64) -> Bool { true }
+    /// Whether most of `count` bytes at `offset` are in the page cache. Returns true if the file system does not tell.
+    open func isCached(at offset: Int64, count: Int) -> Bool { true }
 
     /// Reads `count` bytes at `offset` into the page cache, and blocks until they are there. Ignores errors.
     open func load(at offset: Int64, count: Int64) {}
@@ -98,9 +98,6 @@ open class OpenFile: @unchecked Sendable {
 }
 
 extension OpenFile {
-    /// Whether `count` bytes at `offset` are likely to be in the page cache. The ends of a direct write always are.
-    public func isCached(at offset: Int64, count: Int) -> Bool { self.isResident(at: offset + Int64(count / 2)) }
-
     /// Like `read`, but avoids loading bytes into the page cache if `offset` and the address of `buffer` are multiples of
     /// `blockBytes`.
     public func readUncached(

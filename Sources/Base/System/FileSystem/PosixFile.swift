@@ -77,6 +77,7 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     // The first and the last block are shared with other writes, so they go through the page cache.
     override func writeUncached(_ bytes: borrowing GatheredBytes, at offset: Int64) throws(FileSystemError) {
         let aligned = bytes.alignedPositions(at: Int(offset))
+        guard !aligned.isEmpty else { return try self.write(bytes, at: offset) }
         try self.write(bytes[0..<aligned.lowerBound], at: offset)
         let pieces = bytes[aligned].pieces
         let count = Int32(min(pieces.count, Self.piecesMax))
@@ -130,9 +131,9 @@ final class PosixFile: OpenFile, @unchecked Sendable {
         return Int64(status.st_size)
     }
 
-    override func isResident(at offset: Int64) -> Bool {
+    override func isCached(at offset: Int64, count: Int) -> Bool {
         FileCalls.check()
-        return apus_is_resident(self.descriptor, offset) != 0
+        return apus_is_cached(self.descriptor, offset, count) != 0
     }
 
     override func load(at offset: Int64, count: Int64) {

@@ -6,8 +6,8 @@
 #include <sys/types.h>
 #include <sys/uio.h>
 
-/// Returns 0 if the byte at `offset` is known not to be in the page cache, and otherwise 1. Reads nothing.
-int apus_is_resident(int descriptor, int64_t offset);
+/// Returns 0 if most pages of `count` bytes at `offset` are known not to be in the page cache, and otherwise 1. Reads nothing.
+int apus_is_cached(int descriptor, int64_t offset, size_t count);
 
 /// Turns O_DIRECT on, unless the file system refuses it.
 void apus_bypass_cache(int descriptor);

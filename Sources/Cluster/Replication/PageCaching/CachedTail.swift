@@ -9,8 +9,9 @@ package import Core
 /// | uncached | cached | a reader was noted before the append |
 /// | cached | uncached | no reader was noted within its lifetime |
 package struct CachedTail: Sendable {
+    /// The raw values are lifetimes in milliseconds.
     package enum Reader: Int64, Sendable {
-        /// It has missed uncommitted records in memory. The raw values are lifetimes in milliseconds.
+        /// A follower that had to read uncommitted records from the file.
         case follower = 1000
         /// Its lifetime outlasts a restart or a rebalance of its group.
         case consumer = 60_000

@@ -87,15 +87,15 @@ extension FetchReads {
 
     private func fill(_ response: inout FetchResponse, _ answers: [FetchPartitionAnswer], for request: Request) {
         var leaders: [NodeID] = []
+        var topicKey: FetchPartitionKey?
         for (index, answer) in answers.enumerated() where answer.isIncluded {
             let key = self.partitions[index].request.key
             let data = self.partitionData(index, key)
             if data.currentLeader.leaderId != .none { leaders.append(data.currentLeader.leaderId) }
-            if let last = response.responses.indices.last, response.responses[last].topic == key.topic,
-                response.responses[last].topicId == key.topicID
-            {
-                response.responses[last].partitions.append(data)
+            if topicKey?.isOfSameTopic(as: key) == true {
+                response.responses[response.responses.count - 1].partitions.append(data)
             } else {
+                topicKey = key
                 var topic = FetchResponse.FetchableTopicResponse()
                 topic.topic = key.topic
                 topic.topicId = key.topicID

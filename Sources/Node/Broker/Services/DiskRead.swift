@@ -77,18 +77,17 @@ final class DiskRead: Sendable {
     private func perform() {
         var parts = self.parts
         var copiedBytes = 0
-        func copyRecords(at index: Int, bytesMax: Int, share: SendMemory.Share?, sparesCache: Bool = false) {
+        func copyRecords(at index: Int, bytesMax: Int, share: SendMemory.Share?) {
             let count = parts[index].reply.byteCount
             guard parts[index].reply.records.needsDisk, copiedBytes + count <= bytesMax else { return }
-            parts[index].reply.copyRecords(within: share, sparesCache: sparesCache)
+            parts[index].reply.copyRecords(within: share)
             if !parts[index].reply.records.needsDisk { copiedBytes += count }
         }
         for index in parts.indices {
             parts[index].reply.convertRecords(within: self.share)
             parts[index].reply.locateRecords()
-            let isCold = parts[index].reply.records.isCold
-            if isCold || Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) {
-                copyRecords(at: index, bytesMax: Self.copiedBytesMax, share: self.share, sparesCache: isCold)
+            if Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) || parts[index].reply.records.isCold {
+                copyRecords(at: index, bytesMax: Self.copiedBytesMax, share: self.share)
             }
             parts[index].reply.findRecords()
             if self.loadsPages, case .file(let region) = parts[index].reply.records { region.load() }

@@ -6,16 +6,16 @@ import Wire
 
 /// Counts the memory that a client holds if it stops reading.
 extension FetchReply {
-    /// The memory of a log's batches that a response may hold without a reservation. The written batches that a log keeps fit.
-    static let uncountedBytesMax = 64 << 10
+    /// The memory of a log's batches that a response may hold without a reservation. The latest batches of one log fit.
+    static let uncountedBytesMax = 2 * RecycledBlocks.blockBytes
     /// The pause of a consumer that has no room for any of its records. After an empty response, it would ask again at once.
     static let roomPatience = Interval.milliseconds(20)
 
     /// Copies the records of a file, unless `share` has no room. Blocks on the disk.
-    mutating func copyRecords(within share: SendMemory.Share?, sparesCache: Bool = false) {
-        guard let share else { return self.copyRecords(sparesCache: sparesCache) }
-        guard self.records.needsDisk, let memory = share.reserve(self.byteCount) else { return }
-        self.copyRecords(sparesCache: sparesCache)
+    mutating func copyRecords(within share: SendMemory.Share?) {
+        guard let share else { return self.copyRecords() }
+        guard self.records.needsDisk, let memory = share.reserveSpare(self.byteCount) else { return }
+        self.copyRecords()
         self.cover(with: memory)
     }
 

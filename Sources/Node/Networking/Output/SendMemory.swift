@@ -12,6 +12,11 @@ package final class SendMemory: Sendable {
         /// Nil if the share has no room.
         package func reserve(_ byteCount: Int) -> Reservation? { self.memory.reserve(byteCount, for: self.account) }
 
+        /// For a copy that only saves work: nil unless it leaves as much room as it takes.
+        package func reserveSpare(_ byteCount: Int) -> Reservation? {
+            2 * byteCount <= self.memory.shares.withLock { $0.room(for: self.account) } ? self.reserve(byteCount) : nil
+        }
+
         /// For what cannot be split: an account that holds nothing gets it, and is charged at most its whole share.
         package func reserveWhole(_ byteCount: Int) -> Reservation? {
             let most = self.memory.shares.withLock {

@@ -1,4 +1,4 @@
-/// The logs of a disk that keep written batches in memory, each with their size after its latest write.
+/// The recently written logs of a disk, with the memory that each kept after its latest write.
 struct KeepingLogs<Log: Hashable & Sendable>: Sendable {
     private var logs: [Log: (byteCount: Int, isIdle: Bool)] = [:]
     private(set) var byteCount = 0

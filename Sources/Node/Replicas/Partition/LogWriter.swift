@@ -7,7 +7,7 @@ import System
 package final class LogWriter: Sendable {
     private typealias Queue = WriteQueue<Partition, Waiter>
 
-    /// A generic type would allocate another closure for each one that it stores.
+    /// Spares an allocation, like `QueuedWork`.
     private struct Waiter {
         let body: @Sendable (_ isWritten: Bool) -> Void
     }
@@ -210,9 +210,11 @@ package final class LogWriter: Sendable {
         for resume in self.state.withLock({ self.unpark(&$0) }) { resume() }
     }
 
-    /// Logs release batches without notice when these are committed, so they are counted again first.
+    /// Releases the batches that followers wait for only if releasing all others is not enough.
     private func limitKeptBatches() {
-        let logs = self.state.withLock { $0.keeping.removeAll() }.map { (log: $0, byteCount: $0.keptByteCount) }
+        let logs = self.state.withLock { $0.keeping.removeAll() }.map {
+            (log: $0, byteCount: $0.releaseCommittedBatches())
+        }
         if logs.reduce(0, { $0 + $1.byteCount }) > self.keptBytesMax / 2 {
             for (log, _) in logs { log.releaseWrittenBatches() }
         } else {

@@ -10,7 +10,7 @@ package struct FetchReply: Sendable {
     package var lastStableOffset: Offset = .unknown
     package var logStartOffset: Offset = .unknown
     package var records = ReplyRecords.none
-    /// Where the records begin in the local log; nil if they are not from there.
+    /// Where the read began in the local log; nil if they are not from there.
     private var position: LogPosition?
     /// Nil unless the records may be in a file.
     fileprivate var check: RecordCheck?
@@ -86,15 +86,13 @@ package struct FetchReply: Sendable {
     }
 
     /// Like `findRecords`, but copies the records of a file into memory, and checks the copy.
-    ///
-    /// - Parameter sparesCache: whether to read directly from the disk.
-    package mutating func copyRecords(sparesCache: Bool = false) {
+    package mutating func copyRecords() {
         self.locateRecords()
         switch self.records {
         case .file(let region), .unchecked(let region):
             guard !region.owner.isInMemory else { return }
             do throws(LogError) {
-                try self.takeIntactPart(of: try region.copied(sparesCache: sparesCache))
+                try self.takeIntactPart(of: try region.copied())
             } catch {
                 self.fail(error)
             }
@@ -154,7 +152,6 @@ package struct FetchReply: Sendable {
     package mutating func keepRecords(at positions: Range<Int>) {
         guard case .file(let region) = self.records else { return }
         self.records = .file(region[positions])
-        self.position?.positionInSegment += positions.lowerBound
     }
 
     package static func refusal(_ error: ErrorCode) -> FetchReply {
@@ -200,8 +197,7 @@ extension Partition {
             state.approachSourceStart(effects: &effects)
             var reply = state.reply(to: decision, of: self, from: fetch.fetchOffset, budget: budget)
             reply.mayLinger = state.lingerStart.map { $0 <= fetch.fetchOffset } == true && !reply.records.needsDisk
-            state.announced.isPostponed = false
-            if reply.records.needsDisk, fetch.fetchOffset >= reply.highWatermark { state.cache.note(.follower) }
+            state.followerRead(reply, from: fetch.fetchOffset)
             if reply.error == .offsetMovedToTieredStorage { state.agreement.skipping.sentToStore(fetch.replicaID) }
             return reply
         }
@@ -210,11 +206,12 @@ extension Partition {
     /// Reads again for a delayed fetch of a follower, without updating its state again.
     package func fetchAgain(_ fetch: FollowerFetch, budget: FetchBudget) -> FetchReply {
         self.withState { state in
-            state.announced.isPostponed = false
             let refusal = state.replica.refusal(currentLeaderEpoch: fetch.currentLeaderEpoch, leaderOnly: true)
             let decision: FetchDecision =
                 refusal == .noError ? .read(upTo: state.log.logEndOffset) : .refuse(refusal)
-            return state.reply(to: decision, of: self, from: fetch.fetchOffset, budget: budget)
+            let reply = state.reply(to: decision, of: self, from: fetch.fetchOffset, budget: budget)
+            state.followerRead(reply, from: fetch.fetchOffset)
+            return reply
         }
     }
 
@@ -329,6 +326,11 @@ extension Partition.State {
             }
         }
         return reply
+    }
+
+    fileprivate mutating func followerRead(_ reply: FetchReply, from offset: Offset) {
+        self.announced.isPostponed = false
+        if reply.records.needsDisk, offset >= reply.highWatermark { self.cache.note(.follower) }
     }
 
     /// The manifest, if it has all records below the local start.

@@ -1,4 +1,3 @@
-import Core
 package import Log
 import Replication
 
@@ -13,7 +12,7 @@ import Replication
 struct WriteOut {
     /// Whether a piece is queued or being written.
     private(set) var isActive = false
-    private(set) var byteCountUnderWay = 0
+    private var byteCountUnderWay = 0
     private var waiting: [@Sendable () -> Void] = []
 
     /// The size of the records that may not be on the disk yet.
@@ -49,7 +48,7 @@ extension Partition {
     /// - Returns: whether another piece is due, which requires another call.
     package func writeOut() throws(LogError) -> Bool {
         let ticket = self.withState { state in
-            // The page cache is left to leaders, whose readers may come later.
+            // A leader keeps its pages, because a consumer may still come.
             let ticket = state.log.prepareWriteOut(evicts: !state.log.hasReaders && !state.replica.isLeader)
             state.writeOut.started(ticket)
             return ticket
@@ -75,14 +74,6 @@ extension Partition {
 }
 
 extension Partition.State {
-    /// Tells the log before an append whether its records will be read. Coordinators and the object store read without notice.
-    mutating func prepareAppend(to partition: Partition, time: Timestamp) {
-        if partition.isInternal || self.replica.isLeader && self.policy.log.storage != .local {
-            self.cache.note(.consumer)
-        }
-        self.log.hasReaders = self.cache.appends(at: self.log.logEndOffset, now: time)
-    }
-
     /// After an append: whether a piece must be queued, and the size of the records that are only in the page cache.
     mutating func noteCachedBytes() -> (mustWriteOut: Bool, count: Int) {
         let rest = self.log.cachedByteCount

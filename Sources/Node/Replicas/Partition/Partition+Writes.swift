@@ -62,7 +62,13 @@ extension Partition {
         }
     }
 
-    var keptByteCount: Int { self.withState { $0.log.keptByteCount } }
+    /// Releases the written batches that no follower waits for, and returns the memory of the others.
+    func releaseCommittedBatches() -> Int {
+        self.withState { state in
+            state.log.releaseBatches(keepsLatest: false)
+            return state.log.keptByteCount
+        }
+    }
 
     func releaseWrittenBatches() { self.withState { $0.log.noteWritten() } }
 
@@ -111,6 +117,14 @@ extension Partition.State {
         }
         self.announced = queued
         return (byteCount, self.lane)
+    }
+
+    /// Tells the log before an append whether its records will be read. Coordinators and the object store read without notice.
+    mutating func prepareAppend(to partition: Partition, time: Timestamp) {
+        if partition.isInternal || self.replica.isLeader && self.policy.log.storage != .local {
+            self.cache.note(.consumer)
+        }
+        self.log.hasReaders = self.cache.appends(at: self.log.logEndOffset, now: time)
     }
 
     /// Must be called after an append, before the replica is told of the new records.

@@ -35,9 +35,9 @@ extension PartitionLog {
     /// Appends a batch of a producer or a coordinator.
     ///
     /// When it returns, the batch can be read. It survives `kill -9` once `changes` are settled, and a power loss
-    /// after a later flush, or a commit of a durable log. If it throws `storage`, any prefix of the batch may have been written, and
-    /// recovery decides when the log is opened again. Throws `batchTooLarge` without appending anything if the batch is
-    /// larger than a segment.
+    /// after a later flush, or a commit of a durable log. If it throws `storage`, any prefix of the batch may have been
+    /// written, and recovery decides when the log is opened again. Throws `batchTooLarge` without appending anything if
+    /// the batch is larger than a segment.
     ///
     /// - Parameters:
     ///   - transactionVersion: the feature level of the coordinator, for transaction markers.
@@ -235,7 +235,7 @@ extension PartitionLog {
         self.active.modified = now
     }
 
-    /// The header gets memory of its own, because the buffer of a request is never changed.
+    /// The header is encoded on the stack, because the buffer of a request is never changed.
     private func write(_ header: RecordBatchHeader, records: ByteSlice) throws(LogError) {
         var front: (UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0, 0, 0, 0, 0)
         try withUnsafeMutablePointer(to: &front) { start throws(LogError) in

@@ -146,6 +146,7 @@ extension PartitionLog {
 
     private func takeEntry(of topicID: TopicID) -> LogCommit.Entry? {
         guard self.commits.byteCount > 0, self.commits.debt == .none, !self.commits.isJournaling, !self.needsOwnFlush,
+            !self.isFailed,
             let journal = self.journal
         else { return nil }
         let active = self.active

@@ -53,7 +53,7 @@ extension PartitionLog {
     }
 
     /// Releases the written batches that neither readers nor the journal need.
-    func releaseBatches() {
+    package func releaseBatches(keepsLatest: Bool = true) {
         let active = self.active
         let readFrom: Offset? =
             switch self.kept {
@@ -62,10 +62,12 @@ extension PartitionLog {
             case .uncommitted: self.highWatermark
             }
         let journalByteCount = self.commits.debt == .none ? self.commits.byteCount : 0
-        active.held.release(below: min(active.writtenSize, active.size - journalByteCount), readFrom: readFrom)
+        active.held.release(
+            below: min(active.writtenSize, active.size - journalByteCount), readFrom: readFrom, keepsLatest: keepsLatest
+        )
     }
 
-    /// Writes the two parts of the batches that the active segment has just counted as its last ones.
+    /// Writes the batches that the active segment has just counted as its last ones. `front` is empty, or the header of the records.
     func write(_ front: UnsafeRawBufferPointer, _ back: ByteSlice) throws(LogError) {
         let (segment, byteCount) = (self.active, front.count + back.count)
         guard byteCount > 0 else { return }

@@ -154,15 +154,19 @@ struct FileWindow {
     private let storage: ByteStorage
     /// Reads begin at multiples of it, in the file and in memory.
     private let alignment: Int
-    /// The positions in the file that `buffer` has.
+    /// The file, if it is in memory.
+    private let held: HeldFile?
+    /// The positions in the file that are at hand, and the address of the first: in `buffer` or in `held`.
     private var buffered = 0..<0
+    private var start: UnsafeRawPointer?
 
     /// - Parameter sparesCache: whether bytes that are not in the page cache stay out of it.
     init(_ file: OpenFile, _ positions: Range<Int>, sparesCache: Bool = false) {
         self.file = file
         self.end = positions.upperBound
         self.alignment = sparesCache ? OpenFile.blockBytes : 1
-        let bytesMax = file.isInMemory ? RecordBatchHeader.size : Self.bytesMax
+        self.held = file.isInMemory ? file as? HeldFile : nil
+        let bytesMax = self.held == nil ? Self.bytesMax : RecordBatchHeader.size
         self.storage = ByteStorage(capacity: min(positions.count, bytesMax) + 2 * self.alignment)
     }
 
@@ -172,22 +176,29 @@ struct FileWindow {
 
     /// The bytes from `position` on: at least `count`, unless the window or the file ends before.
     private mutating func bytes(at position: Int, atLeast count: Int) throws(LogError) -> UnsafeRawBufferPointer {
-        if self.file.isInMemory, let piece = (self.file as? HeldFile)?.piece(from: position), piece.count >= count {
-            return UnsafeRawBufferPointer(rebasing: piece.prefix(self.end - position))
-        }
         if position < self.buffered.lowerBound || min(position + count, self.end) > self.buffered.upperBound {
-            let start = position - position % self.alignment
-            let room = UnsafeMutableRawBufferPointer(
-                start: self.buffer, count: min(self.storage.capacity - self.alignment, self.end - start))
-            let (file, isDirect) = (self.file, self.alignment > 1)
-            let length = try LogError.storage { () throws(FileSystemError) in
-                try isDirect ? file.readUncached(into: room, at: Int64(start)) : file.read(into: room, at: Int64(start))
-            }
-            self.buffered = start..<start + length
+            try self.move(to: position, atLeast: count)
         }
         return UnsafeRawBufferPointer(
-            start: self.buffer + (position - self.buffered.lowerBound),
+            start: self.start.map { $0 + (position - self.buffered.lowerBound) },
             count: max(0, self.buffered.upperBound - position))
+    }
+
+    private mutating func move(to position: Int, atLeast count: Int) throws(LogError) {
+        if let piece = self.held?.piece(from: position), piece.count >= count {
+            self.buffered = position..<min(position + piece.count, self.end)
+            self.start = piece.baseAddress
+            return
+        }
+        let first = position - position % self.alignment
+        let room = UnsafeMutableRawBufferPointer(
+            start: self.buffer, count: min(self.storage.capacity - self.alignment, self.end - first))
+        let (file, isDirect) = (self.file, self.alignment > 1)
+        let length = try LogError.storage { () throws(FileSystemError) in
+            try isDirect ? file.readUncached(into: room, at: Int64(first)) : file.read(into: room, at: Int64(first))
+        }
+        self.buffered = first..<first + length
+        self.start = UnsafeRawPointer(self.buffer)
     }
 
     /// Nil unless a batch of at most `left` bytes begins at `position`.

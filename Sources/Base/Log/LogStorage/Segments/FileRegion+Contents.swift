@@ -22,13 +22,11 @@ extension FileRegion {
     /// Smaller reads gain from the read-ahead of the system.
     private static let coldBytesMin = 256 << 10
 
-    /// A copy of the region in memory. Blocks on the disk. Throws `storage` if the file ends before the region.
-    ///
-    /// - Parameter sparesCache: whether to read directly from the disk.
-    package func copied(sparesCache: Bool = false) throws(LogError) -> FileRegion {
+    /// A copy of the region in memory, which a cold region reaches directly. Blocks on the disk. Throws `storage` if the file ends before the region.
+    package func copied() throws(LogError) -> FileRegion {
         guard let file = self.owner as? OpenFile else { preconditionFailure("the region does not belong to a file") }
         let copy = try LogError.storage { () throws(FileSystemError) in
-            try HeldFile(copying: file, at: Int(self.offset), count: self.count, sparesCache: sparesCache)
+            try HeldFile(copying: file, at: Int(self.offset), count: self.count, sparesCache: self.isCold)
         }
         guard let copy else { throw LogError(.storage, "the log was truncated during a read") }
         return FileRegion(owner: copy, descriptor: -1, offset: self.offset, count: self.count)

@@ -22,7 +22,7 @@ struct HeldBatches: Sendable {
     /// A small buffer has room for so many appends like its first one, up to `smallBytesMax`.
     private static let appendsPerBuffer = 8
     private static let smallBytesMax = 16 << 10
-    /// The latest pieces are within both limits.
+    /// At most so many of the latest written bytes and pieces stay for readers.
     private static let latestBytesMax = 64 << 10
     private static let latestCountMax = 4
 
@@ -33,7 +33,7 @@ struct HeldBatches: Sendable {
         self.pieces.reduce(0) { $0 + ($1.end <= size ? $1.bytes.storage.capacity : 0) }
     }
 
-    /// Copies the two parts of an append.
+    /// Copies an append, which may be in two parts: a header and its records.
     ///
     /// - Parameter offset: the log end offset before the append.
     mutating func append(_ front: UnsafeRawBufferPointer, _ back: ByteSlice, at position: Int, offset: Offset) {
@@ -77,12 +77,12 @@ struct HeldBatches: Sendable {
 
     /// Releases the pieces that end at or below `size`.
     ///
-    /// - Parameter readFrom: keeps the latest pieces, and those with appends from this offset on; nil keeps none.
-    mutating func release(below size: Int, readFrom: Offset? = nil) {
+    /// - Parameter readFrom: keeps the pieces with appends from this offset on, and the latest ones if `keepsLatest`; nil keeps none.
+    mutating func release(below size: Int, readFrom: Offset? = nil, keepsLatest: Bool = true) {
         var count = 0
         while count < self.pieces.count, self.pieces[count].end <= size {
             let isLatest =
-                self.pieces.count - count <= Self.latestCountMax
+                keepsLatest && self.pieces.count - count <= Self.latestCountMax
                 && size - self.pieces[count].position <= Self.latestBytesMax
             if let readFrom, isLatest || self.pieces[count].appendOffset >= readFrom { break }
             count += 1
