@@ -98,9 +98,10 @@ final class ShareQueue: Sendable {
         if !effects.woken.isEmpty || !effects.completions.isEmpty {
             self.source.loops.wake(
                 fetches: effects.woken.map { FetchWaiterID(rawValue: $0) },
-                produces: effects.completions.map {
-                    ProduceCompletion(waiter: ProduceWaiterID(rawValue: $0.waiter), error: $0.error)
-                })
+                produces: SmallArray(
+                    effects.completions.lazy.map {
+                        ProduceCompletion(waiter: ProduceWaiterID(rawValue: $0.waiter), error: $0.error)
+                    }))
         }
         if let notice = effects.notice { self.log(notice) }
         if let instant = effects.timer { self.setTimer(instant) }
