@@ -81,12 +81,12 @@ MEASUREMENTS = [
         Row("batches of 16 kB to 300 partitions: rate", "rate", "MB/s"),
         Row("batches of 16 kB to 300 partitions: CPU", "cpu", "s/GB")], rounds=3),
     Measurement("gzip", plain, records.compressed, [
-        Row("produce with gzip: CPU for the uncompressed records", "cpu", "s/GB")]),
+        Row("produce with gzip: CPU for a GB before compression", "cpu", "s/GB")]),
     Measurement("commits", plain, groups.commits, [
         Row("100 groups commit offsets: CPU for a commit", "cpu", "µs")], warm_up_seconds=30),
     Measurement("describe-groups", plain, groups.describe, [
         Row("the tool describes 100 groups with a lag: time", "time", "s"),
-        Row("`groups describe` for 100 groups with a lag: time", "time", "s", "no lag", 1.1)],
+        Row("`groups describe` for 100 groups with a lag: time", "time", "s", "no lag", 1)],
         rounds=3, warm_up_seconds=1),
     Measurement("transactions", plain, groups.transactions, [
         Row("a transaction over 6 partitions: median time", "median", "ms"),

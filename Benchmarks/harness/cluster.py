@@ -114,6 +114,12 @@ class Cluster:
         self.processes[node].kill()
         self.processes.pop(node).wait()
 
+    def check_nodes(self) -> None:
+        """Fails if a node has ended by itself."""
+        for node, process in self.processes.items():
+            if process.poll() is not None:
+                raise RuntimeError(f"node {node} of {self.name} has ended with the status {process.returncode}")
+
     def close(self) -> None:
         """Ends the nodes, and deletes their files."""
         vars(self).pop("admin", None)

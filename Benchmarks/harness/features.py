@@ -247,17 +247,14 @@ def mirror_copy(session: Session) -> Sides:
     mirror, batch, size = Mirror(session, "mirrored"), records.large_batch(), session.size(300 * MB, 12 * MB)
     topic = topics.create(mirror.source, name="mirrored")
     mirror.await_copy(1)
-    topics.await_replicas(mirror.target, [topic.name])
-    count, starts = loads.batch_count(topic, batch, size), dict(topic.starts)
+    topics.await_leaders(mirror.target, topic.name)
+    count = loads.batch_count(topic, batch, size)
 
     def copy() -> Figures:
         loads.touch_memory((2 * NODES + 1) * size)
         meter = Meter(mirror.target)
         written = loads.produce(topic, batch, count)
-        # The copy is complete when the target serves the last batch of each partition.
-        last = {index: start + (count - 1) * batch.record_count for index, start in starts.items()}
-        loads.consume(topic._replace(leaders=topics.leaders(mirror.target, topic.name), starts=last), batch, 1)
-        starts.update({index: start + batch.record_count for index, start in last.items()})
+        loads.await_copy(topic, topic._replace(leaders=topics.await_leaders(mirror.target, topic.name)))
         return {"cpu": meter.cpu_seconds() / written * GB}
 
     return {APUS: copy, "producing": lambda: records.write_once(mirror.target, batch, size)}

@@ -127,22 +127,31 @@ def queue(session: Session) -> Sides:
             consumer = ShareConsumer({**cluster.client, "group.id": "queue"})
             consumer.subscribe([topic.name])
             while not is_over.is_set():
-                received[index] += sum(message.error() is None for message in consumer.poll(0.5))
+                for message in consumer.poll(0.5):
+                    if error := message.error():
+                        raise RuntimeError(f"a share consumer of {cluster.name} failed: {error}")
+                    received[index] += 1
             consumer.close()
+
+        def has_all_records() -> bool:
+            for worker in running:
+                if worker.done():
+                    # Raises what has ended it.
+                    worker.result()
+            return sum(received) >= written
 
         def turn() -> Figures:
             nonlocal written
             meter, count = Meter(cluster), session.size(300, 10)
             records = loads.produce(topic, batch, count, interval=0.01) // 100
             written += records
-            wait_until(lambda: sum(received) >= written, f"the share group of {cluster.name} has all records", 0.01)
+            wait_until(has_all_records, f"the share group of {cluster.name} has all records", 0.01)
             return {"cpu": meter.cpu_seconds() / records * 1e6}
 
         pool = session.cleanup.enter_context(ThreadPoolExecutor(workers))
         session.cleanup.callback(is_over.set)
-        for index in range(workers):
-            pool.submit(work, index)
-        wait_until(lambda: sum(received) >= written, f"the share group of {cluster.name} has begun")
+        running = [pool.submit(work, index) for index in range(workers)]
+        wait_until(has_all_records, f"the share group of {cluster.name} has begun")
         return turn
 
     return session.on_each(prepare)

@@ -84,6 +84,21 @@ def consume(topic: Topic, batch: wire.Batch, count: int) -> int:
     return count * len(topic.leaders) * batch.value_bytes
 
 
+def ends(topic: Topic) -> dict[int, int]:
+    """The high watermark of each partition."""
+    found: dict[int, int] = {}
+    for partitions in shares(topic, 1):
+        with topic.connect(partitions[0]) as connection:
+            found |= wire.end_offsets(connection.ask(wire.list_ends(topic.name, partitions)))
+    return found
+
+
+def await_copy(topic: Topic, copy: Topic) -> None:
+    """Waits until the copy has all records. A fetch beyond its end would be refused."""
+    wanted = ends(topic)
+    wait_until(lambda: ends(copy) == wanted, f"the copy of {topic.name} is complete", 0.1)
+
+
 def send_in_turn(clients: Sequence[tuple[wire.Connection, bytes]], count: int, rate: float,
                  check: Callable[[bytes], object]) -> None:
     """The connections send their requests in turn, `rate` a second together, until `count` are answered.

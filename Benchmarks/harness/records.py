@@ -30,6 +30,8 @@ def write_once(cluster: Cluster, batch: wire.Batch, byte_count: int, partitions:
         loads.touch_memory((NODES + 0.5) * count * partitions * len(batch.encoded))
         meter, client = Meter(cluster), time.process_time()
         written = loads.produce(topic, batch, count)
+        # A follower that has left the in-sync replicas has not done its part yet.
+        topics.await_leaders(cluster, topic.name)
         rate = written / MB / meter.seconds()
         found = {"cpu": meter.cpu_seconds() / written * GB, "rate": rate, "replica-rate": NODES * rate,
                  "client-cpu": (time.process_time() - client) / written * GB, "memory": cluster.resident_megabytes()}

@@ -120,5 +120,8 @@ class Session:
             for name in reversed(sides) if number % 2 else sides:
                 self.settle()
                 found[name] = sides[name]()
+                # A cluster that has lost a node would use less CPU.
+                for cluster in self.clusters:
+                    cluster.check_nodes()
                 say(f"  {name}: " + ", ".join(f"{figure} {value:.4g}" for figure, value in found[name].items()))
             yield found

@@ -32,9 +32,7 @@ class Topic(NamedTuple):
 def start(cluster: Cluster) -> None:
     """Starts the formatted nodes, and waits until each knows the others."""
     def knows_all(port: int) -> bool:
-        for node, process in cluster.processes.items():
-            if process.poll() is not None:
-                raise RuntimeError(f"node {node} of {cluster.name} has ended with the status {process.returncode}")
+        cluster.check_nodes()
         # A node refuses a login until it has loaded the users.
         with contextlib.suppress(OSError, wire.RequestError), wire.Connection(port, cluster.certificate) as connection:
             return bool(struct.unpack_from(">i", connection.ask(wire.metadata()), 4)[0] == NODES)
@@ -53,6 +51,18 @@ def leaders(cluster: Cluster, name: str) -> list[int]:
     if any(each.leader < 0 or len(each.isrs) < len(each.replicas) for each in partitions.values()):
         return []
     return [cluster.ports[partitions[index].leader] for index in range(len(partitions))]
+
+
+def await_leaders(cluster: Cluster, name: str) -> list[int]:
+    """The ports of the leaders, as soon as all replicas are in sync."""
+    ports: list[int] = []
+
+    def are_in_sync() -> bool:
+        ports[:] = leaders(cluster, name)
+        return bool(ports)
+
+    wait_until(are_in_sync, f"the replicas of {name} are in sync")
+    return ports
 
 
 def await_replicas(cluster: Cluster, names: Sequence[str]) -> None:

@@ -19,7 +19,7 @@ from typing import NamedTuple, Self
 
 from .cluster import HOST, PASSWORD, TIMEOUT_SECONDS, USER
 
-PRODUCE, FETCH, METADATA, OFFSET_COMMIT, FIND_COORDINATOR, SASL_HANDSHAKE = 0, 1, 3, 8, 10, 17
+PRODUCE, FETCH, LIST_OFFSETS, METADATA, OFFSET_COMMIT, FIND_COORDINATOR, SASL_HANDSHAKE = 0, 1, 2, 3, 8, 10, 17
 DESCRIBE_CONFIGS, SASL_AUTHENTICATE, ALTER_CLIENT_QUOTAS = 32, 36, 49
 
 
@@ -124,6 +124,21 @@ def fetch(topic: str, offsets: dict[int, int]) -> bytes:
     entries = [struct.pack(">iiqqi", partition, -1, offset, -1, 1 << 20) for partition, offset in offsets.items()]
     limits = struct.pack(">iiiibii", -1, 500, 1, 50 << 20, 0, 0, -1)
     return request(FETCH, 11, limits + array([text(topic) + array(entries)]) + array([]) + text(""))
+
+
+def list_ends(topic: str, partitions: Sequence[int]) -> bytes:
+    entries = [struct.pack(">iiq", partition, -1, -1) for partition in partitions]
+    return request(LIST_OFFSETS, 5, struct.pack(">ib", -1, 0) + array([text(topic) + array(entries)]))
+
+
+def end_offsets(response: bytes) -> dict[int, int]:
+    """For each partition of a response to `list_ends`. Fails if one has an error."""
+    start = 8 + 2 + struct.unpack_from(">h", response, 8)[0] + 4
+    offsets = {}
+    for partition, error, _, offset, _ in struct.iter_unpack(">ihqqi", response[start:]):
+        check("ListOffsets", error)
+        offsets[partition] = offset
+    return offsets
 
 
 def commit(group: str, topic: str, offset: int) -> bytes:

@@ -5,16 +5,19 @@ import itertools
 import signal
 import socket
 import struct
+import subprocess
 import sys
+from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 from small_repository import ROOT
 
 sys.path.insert(0, str(ROOT / "Benchmarks"))
 import bench
-from harness import catalog, nodes, report, rounds, wire
+from harness import catalog, groups, loads, nodes, records, report, rounds, topics, wire
 from harness.catalog import Measurement, Row
-from harness.cluster import APUS, HOST, KAFKA
+from harness.cluster import APUS, HOST, KAFKA, Cluster
 
 ROWS = [row for measurement in catalog.MEASUREMENTS for row in measurement.rows]
 
@@ -135,3 +138,48 @@ def test_a_consumer_counts_the_bytes_that_it_drops_and_finds_an_error():
         assert connection.receive_fetched("t", scratch) == {3: 5000, 7: 0}
         with pytest.raises(wire.RequestError, match="code 6"):
             connection.receive_fetched("t", scratch)
+
+
+def test_a_node_that_has_ended_fails_the_round(session, tmp_path):
+    cluster = Cluster(APUS, tmp_path, tmp_path, itertools.count())
+    session.clusters.append(cluster)
+
+    def turn():
+        cluster.processes[1] = subprocess.Popen(["false"])
+        cluster.processes[1].wait()
+        return {}
+
+    with pytest.raises(RuntimeError, match="node 1 of Apus has ended with the status 1"):
+        next(session.take_turns({APUS: turn}, 1))
+
+
+def test_the_time_of_a_write_includes_a_follower_that_catches_up(monkeypatch):
+    answers = [[], [], [1]]
+    meter = SimpleNamespace(seconds=lambda: 3 - len(answers), cpu_seconds=lambda: 0)
+    monkeypatch.setattr(records, "Meter", lambda _: meter)
+    monkeypatch.setattr(topics, "temporary", lambda *_: contextlib.nullcontext(topics.Topic("t", [1], {}, None)))
+    monkeypatch.setattr(topics, "leaders", lambda *_: answers.pop(0))
+    monkeypatch.setattr(loads, "produce", lambda *_: 6 * records.MB)
+    assert records.write_once(mock.Mock(), wire.random_batch(1), 1000, 1)["rate"] == 2
+
+
+def test_a_copy_is_awaited_by_its_end_offsets(monkeypatch):
+    answers = {1: [(9, 7)], 2: [(0, 0), (9, 5), (9, 7)]}
+
+    def connect(port, _):
+        partitions = [struct.pack(">ihqqi", index, 0, -1, end, 0) for index, end in enumerate(answers[port].pop(0))]
+        response = bytes(4) + wire.array([wire.text("t") + wire.array(partitions)])
+        return contextlib.nullcontext(SimpleNamespace(ask=lambda _: response))
+
+    monkeypatch.setattr(wire, "Connection", connect)
+    loads.await_copy(*(topics.Topic("t", [port, port], {}, None) for port in (1, 2)))
+    assert answers == {1: [], 2: []}
+
+
+def test_a_share_consumer_that_gets_an_error_fails_the_measurement(session, monkeypatch):
+    message = SimpleNamespace(error=lambda: "refused")
+    monkeypatch.setattr(groups, "ShareConsumer", lambda _: mock.Mock(poll=lambda _: [message]))
+    monkeypatch.setattr(topics, "temporary", lambda *_: contextlib.nullcontext(topics.Topic("t", [1], {0: 1}, None)))
+    session.clusters.append(mock.MagicMock(client={}))
+    with pytest.raises(RuntimeError, match="failed: refused"), session.cleanup:
+        groups.queue(session)
