@@ -42,6 +42,25 @@ struct RecordRouteTests {
         }
     }
 
+    @Test("a small request to produce needs the thread pool only while others fill the management loop")
+    func producingOnLoop() throws {
+        try APICluster.run { api in
+            func usesPool() throws -> Bool {
+                api.pass(.milliseconds(500))
+                let before = api.poolJobCount
+                for _ in 0..<10 { try api.play("POST v3/topics/t/records {} -> 200 error_code=200") }
+                return api.poolJobCount - before >= 10
+            }
+            try api.createTopic("t")
+            #expect(try !usesPool())
+            let headers = APICluster.login("admin").merging(["Content-Length": "8192"]) { $1 }
+            let waiting = (0..<2).map { _ in api.open("POST v3/topics/t/records", headers) }
+            #expect(try usesPool())
+            waiting[0].close()
+            #expect(try !usesPool())
+        }
+    }
+
     @Test("reads merge partitions by time, keep their bounds, and continue at a cursor")
     func reading() throws {
         try APICluster.run { api in

@@ -155,7 +155,7 @@ package final class HTTPExchange: @unchecked Sendable {
         if !isAccepted { otherwise() }
     }
 
-    /// Any other handler may be running within a call of the driver, which must return first.
+    /// Only the task of `handleOnLoop` is certain to run outside of the driver's calls. The work of other handlers is queued.
     private func execute(_ work: @escaping EventLoop.Work) -> Bool {
         guard self.loop.isInEventLoop, self.isHandledOnLoop else { return self.loop.execute(work) }
         work()

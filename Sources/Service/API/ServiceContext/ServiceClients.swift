@@ -6,13 +6,13 @@ package import Serving
 import Synchronization
 package import System
 
-/// Makes the Kafka clients of a broker's services. They run on one loop and connect to the inter-broker listener.
+/// Makes the Kafka clients of a broker's services. They run on the service loop and connect to the inter-broker listener.
 /// Thread-safe.
 package final class ServiceClients: NodeComponent {
     package let runtime: ClientRuntime
     private let configuration: BrokerConfiguration
     private let peers: PeerAccess
-    /// The clients that `withClient` has taken back, the oldest first.
+    /// The clients that `withClient` has taken back, on any loop, the oldest first.
     private let idle = Mutex<[Idle]>([])
 
     private struct Idle {
@@ -35,7 +35,7 @@ package final class ServiceClients: NodeComponent {
         self.peers = peers
     }
 
-    /// The loop of the clients.
+    /// The service loop.
     package var loop: EventLoop { self.runtime.loop }
 
     /// A client that acts as this broker. Its owner closes it.
@@ -44,30 +44,34 @@ package final class ServiceClients: NodeComponent {
     }
 
     /// A client that acts as `caller`. Its owner closes it.
-    package func makeClient(as caller: Caller) -> ClusterClient {
+    package func makeClient(as caller: Caller, on runtime: ClientRuntime? = nil) -> ClusterClient {
         var configuration = self.clientConfiguration(id: Self.userClientID)
         configuration.sender = caller.key
-        return ClusterClient(configuration, runtime: self.runtime)
+        return ClusterClient(configuration, runtime: runtime ?? self.runtime)
     }
 
     /// Lends `body` a client that acts as `caller`, with open connections if the caller has had one recently.
     ///
     /// `body` may close the client, for example to end a waiting fetch. It must not give it to a producer or consumer.
+    ///
+    /// - Parameter runtime: nil for that of the service loop.
     package func withClient<Value, Failure: Error>(
-        as caller: Caller, _ body: (ClusterClient) async throws(Failure) -> Value
+        as caller: Caller, on runtime: ClientRuntime? = nil, _ body: (ClusterClient) async throws(Failure) -> Value
     ) async throws(Failure) -> Value {
         let key = caller.key
-        let known = self.idle.withLock { idle in idle.lastIndex { $0.caller == key }.map { idle.remove(at: $0).client }
+        let loop = runtime?.loop ?? self.loop
+        let known = self.idle.withLock { idle in
+            idle.lastIndex { $0.client.loop === loop && $0.caller == key }.map { idle.remove(at: $0).client }
         }
-        let client = known ?? self.makeClient(as: caller)
-        defer { self.loop.execute { self.takeBack(client, of: key) } }
+        let client = known ?? self.makeClient(as: caller, on: runtime)
+        defer { loop.execute { self.takeBack(client, of: key) } }
         return try await body(client)
     }
 
     private func takeBack(_ client: ClusterClient, of caller: CallerKey) {
         // A request that was given up would delay those of the next borrower.
         guard client.isAtRest, client.trackedCount <= Self.trackedCountMax else { return client.close() }
-        let entry = Idle(caller: caller, client: client, since: self.loop.now)
+        let entry = Idle(caller: caller, client: client, since: client.loop.now)
         let oldest = self.idle.withLock { idle in
             idle.append(entry)
             return idle.count > Self.idleCountMax ? idle.removeFirst() : nil

@@ -195,9 +195,8 @@ package struct ServiceAssembly {
         }
         let clients = try self.clients()
         let loop = try self.addLoop("management")
-        let ownClients = self.add(ServiceClients(on: loop, configuration: host.configuration, peers: host.peers))
         let content = ManagementServer.Content(
-            requests: RequestTasks(router: router, clients: clients, ownClients: ownClients), catalog: catalog)
+            requests: RequestTasks(router: router, clients: clients, on: loop), catalog: catalog)
         self.add(
             try ManagementServer(
                 configuration: host.configuration, network: loop.network, kafka: host.platform.dataNetwork,

@@ -18,6 +18,8 @@ final class APICluster {
     var captures: [String: String] = [:]
     /// The node that gets the requests.
     var nodeIndex = 0
+    /// The jobs that tasks have given to the thread pool.
+    private(set) var poolJobCount = 0
     private let client: SimulatedHost
     private let kafka: ClusterClient
     private let sourceKafka: ClusterClient?
@@ -62,12 +64,13 @@ final class APICluster {
         shape.isSecured = true
         shape.properties = Self.properties.merging(properties) { $1 }
         if hasSource { shape.properties[ClusterShape.mirrorKey] = ClusterShape.credentialsDirectory }
-        weak var current: World?
+        weak var current: APICluster?
         try CapturedTasks.with {
-            current?.schedule(after: .zero, .client, label: "task", $0)
+            current?.poolJobCount += 1
+            current?.world.schedule(after: .zero, .client, label: "task", $0)
         } body: {
             let api = APICluster(shape, hasSource: hasSource, isSourceAlike: isSourceAlike)
-            current = api.world
+            current = api
             defer { api.close() }
             api.cluster.start()
             api.source?.start()

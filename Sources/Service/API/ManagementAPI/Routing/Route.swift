@@ -79,8 +79,8 @@ package struct RouteDeclaration: Sendable {
     package var isConfluents = false
     /// Whether `/contexts/NAME` may stand before its path.
     package var takesContext = false
-    /// Whether the handler runs on the management loop if the body is small. It must then do all work that grows with
-    /// anything but the body in `Call.compute` or `awayFromLoop`.
+    /// Whether a request with a small body may run on the management loop. The handler must put work that can be slow
+    /// even for a small body into `Call.compute` or `awayFromLoop`.
     package var isBrief = false
     /// Further text for the description.
     package var discussion: String?

@@ -48,7 +48,7 @@ package struct Router: Sendable {
         if let match = self.match(exchange) { await self.serve(exchange, match, as: caller, admin: admin) }
     }
 
-    /// Answers a request that has no route.
+    /// Finds the route of a request. If there is none, it answers with 404 or 405 and returns nil.
     func match(_ exchange: any APIExchange) -> Match? {
         var segments = exchange.path.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
             .dropFirst().map { String(decoding: $0, as: UTF8.self) }
