@@ -54,10 +54,12 @@ package final class CollectedParts<Part: Sendable>: Sendable {
 
 extension Sequence where Element: Sendable {
     /// Runs `call` for all elements at once, so that one that hangs does not delay the others. The results are in the
-    /// order of the elements.
+    /// order of the elements. A single element needs no further task.
     package func concurrentMap<Part: Sendable>(_ call: @escaping @Sendable (Element) async -> Part) async -> [Part] {
-        await withTaskGroup(of: (place: Int, part: Part).self) { tasks in
-            for (place, element) in self.enumerated() { tasks.addTask { (place, await call(element)) } }
+        let elements = Array(self)
+        guard elements.count != 1 else { return [await call(elements[0])] }
+        return await withTaskGroup(of: (place: Int, part: Part).self) { tasks in
+            for (place, element) in elements.enumerated() { tasks.addTask { (place, await call(element)) } }
             var results: [(place: Int, part: Part)] = []
             for await result in tasks { results.append(result) }
             return results.sorted { $0.place < $1.place }.map(\.part)

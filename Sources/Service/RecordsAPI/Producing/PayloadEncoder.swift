@@ -51,7 +51,7 @@ final class PayloadEncoder: Sendable {
     /// A stream asks again for its next records, because the answers change. Stops early if the task is cancelled.
     private func findSchemas(of items: [Result<NewRecord, APIError>]) async -> EncodingPass.FoundSchemas {
         var schemas: EncodingPass.FoundSchemas = [:]
-        for case .success(let record) in items where record.key?.choice != nil || record.value?.choice != nil {
+        for case .success(let record) in items.lazy.filter(Self.namesSchema) {
             for case (let choice?, let isKey) in [(record.key?.choice, true), (record.value?.choice, false)] {
                 let query = SchemaResolver.Query(choice: choice, isKey: isKey)
                 guard schemas[query] == nil, schemas.count < Self.schemasMax, !Task.isCancelled else { continue }

@@ -8,8 +8,6 @@ import Wire
 
 /// Writes some records to a topic with `acks=all`.
 struct TopicWrite {
-    private typealias Response = Result<ProduceResponse, TopicLeaders.Failure>
-
     private let leaders: TopicLeaders
     private let records: [NewRecord]
     private let time: Timestamp
@@ -77,28 +75,21 @@ struct TopicWrite {
                 shares.append((leader, [place]))
             }
         }
-        let results = await self.send(try shares.map { ($0.leader, try self.request(for: $0.places)) })
+        let requests = try shares.map { (leader: $0.leader, message: try self.request(for: $0.places)) }
+        let results = await requests.concurrentMap { [leaders = self.leaders] in
+            await leaders.send($0.message, to: $0.leader, timeout: Self.timeout + .seconds(5))
+        }
         var throttleMs: Int32 = 0
         for (share, result) in zip(shares, results) {
             if case .success(let response) = result { throttleMs = max(throttleMs, response.throttleTimeMs) }
-            self.settle(share.places, by: result, of: share.leader)
+            self.settle(share.places, by: result)
         }
         try await self.leaders.obey(throttleMs: throttleMs)
     }
 
-    /// A single request needs no further task.
-    private func send(_ requests: [(leader: NodeID, message: ProduceRequest)]) async -> [Response] {
-        let leaders = self.leaders
-        let timeout = Self.timeout + .seconds(5)
-        guard requests.count == 1 else {
-            return await requests.concurrentMap { await leaders.send($0.message, to: $0.leader, timeout: timeout) }
-        }
-        return [await leaders.send(requests[0].message, to: requests[0].leader, timeout: timeout)]
-    }
-
-    private mutating func settle(_ places: [Int], by result: Response, of leader: NodeID) {
+    private mutating func settle(_ places: [Int], by result: Result<ProduceResponse, TopicLeaders.Failure>) {
         var answers = [PartitionIndex: ProduceResponse.PartitionProduceResponse](minimumCapacity: places.count)
-        var failure: TopicLeaders.Failure?
+        var failure = TopicLeaders.Failure(error: .unavailable("the leader left it out"), wasSent: true)
         switch result {
         case .success(let response):
             for topic in response.responses {
@@ -111,8 +102,7 @@ struct TopicWrite {
             if let answer = answers[self.queues[place].partition] {
                 self.queues[place].answered(answer, self.records, now: self.time) { outcomes[$0] = $1 }
             } else {
-                let omission = TopicLeaders.Failure(error: .unavailable("broker \(leader) left it out"), wasSent: true)
-                self.queues[place].failed(failure ?? omission) { outcomes[$0] = $1 }
+                self.queues[place].failed(failure) { outcomes[$0] = $1 }
             }
         }
         self.outcomes = outcomes

@@ -34,7 +34,7 @@ struct AwaitedCompletionTests {
         try loop.start()
         let task = Task.detached(executorPreference: loop) { () -> [Bool] in
             var isOnLoop = [loop.isInEventLoop]
-            isOnLoop += await [0].concurrentMap { _ in loop.isInEventLoop }
+            isOnLoop += await [0, 1].concurrentMap { _ in loop.isInEventLoop }
             isOnLoop.append(await awayFromLoop { loop.isInEventLoop })
             isOnLoop.append(loop.isInEventLoop)
             let wasCalled = await awaitCompletion(ifDropped: false) { completion in
@@ -43,6 +43,6 @@ struct AwaitedCompletionTests {
             }
             return isOnLoop + [wasCalled]
         }
-        #expect(await task.value == [true, true, false, true, false])
+        #expect(await task.value == [true, true, true, false, true, false])
     }
 }
