@@ -81,7 +81,7 @@ package struct ProtobufSchema: ParsedSchema {
     /// Confluent's Java deserializer counts the messages that the stored text declares, and so does Apus. Its Python serializer
     /// counts the entries too. Normalizing loses the places of the entries, so any of them may precede a message.
     package func ambiguity(of message: MessagePath) -> String? {
-        // Only a message declares entries.
+        // Map entries are nested in messages, so they cannot shift the first index.
         guard message.indexes.count > 1 else { return nil }
         let messages = self.linked.file.members.messages
         guard let earlier = Self.shiftedName(at: message.indexes[...], in: messages, isShifted: false) else {
@@ -115,7 +115,7 @@ package struct ProtobufSchema: ParsedSchema {
     }
 
     func decode(
-        _ payload: ByteSlice, as message: MessagePath, style: RecordStyle, reusing spares: MessageReader.Spares?,
+        _ payload: ByteSlice, as message: MessagePath, style: RecordStyle, reusing spares: SpareReaders?,
         into writer: inout JSONWriter
     ) throws(SchemaError) {
         let reader = spares?.take() ?? MessageReader(self.makeRecordPool())
@@ -128,15 +128,8 @@ package struct ProtobufSchema: ParsedSchema {
     /// its default value, unless the field is optional.
     ///
     /// - Throws: the errors of `decode`. A payload that does not decode never fulfils a condition.
-    package func holds(_ condition: FieldCondition, in payload: ByteSlice, as message: MessagePath) throws(SchemaError)
-        -> Bool
-    {
-        try self.holds(condition, in: payload, as: message, reusing: nil)
-    }
-
-    func holds(
-        _ condition: FieldCondition, in payload: ByteSlice, as message: MessagePath,
-        reusing spares: MessageReader.Spares?
+    package func holds(
+        _ condition: FieldCondition, in payload: ByteSlice, as message: MessagePath, reusing spares: SpareReaders? = nil
     ) throws(SchemaError) -> Bool {
         let type = try self.type(at: message)
         let reader = spares?.take() ?? MessageReader(self.makeRecordPool())

@@ -37,8 +37,7 @@ package final class RecordDecoder: Sendable {
         let id: Int32
         let version: VersionKey?
         let schema: AnySchema
-        /// Nil unless the format is Protobuf.
-        let readers: MessageReader.Spares?
+        let readers = SpareReaders()
     }
 
     private let catalog: SchemaCatalog
@@ -108,8 +107,7 @@ package final class RecordDecoder: Sendable {
         if let entry = self.known.withLock({ $0[use] }) { return entry }
         let source = try self.find(frame.name, Subject(topic: self.topic, isKey: frame.isKey))
         let schema = try self.catalog.schema(source.key, in: source.registry)
-        let readers = schema.format == .protobuf ? MessageReader.Spares() : nil
-        let entry = Entry(id: source.key.id, version: source.version, schema: schema, readers: readers)
+        let entry = Entry(id: source.key.id, version: source.version, schema: schema)
         guard self.claim?.covers(source.key, in: source.registry) != false else { return entry }
         self.known.withLock { known in
             if known.count >= Self.knownMax { known = [:] }

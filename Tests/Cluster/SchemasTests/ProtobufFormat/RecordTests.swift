@@ -51,7 +51,7 @@ import Wire
     @Test("The records of a schema share one reader, unless a record has made it large")
     func sharedReader() throws {
         let schema = try Self.order.get()
-        let spares = MessageReader.Spares()
+        let spares = SpareReaders()
         func json(_ payload: [UInt8]) throws -> String {
             var writer = JSONWriter()
             try schema.decode(ByteSlice(payload), as: .first, style: .standard, reusing: spares, into: &writer)

@@ -6,7 +6,7 @@ import Wire
 ///
 /// The values borrow the bytes of the payload, so the caller keeps these alive until `begin` is called again.
 final class MessageReader: @unchecked Sendable {
-    // Unchecked: only one thread has a reader at a time. `Spares` passes it to the next one under a lock.
+    // Unchecked: only one thread has a reader at a time. `SpareReaders` passes it to the next one under a lock.
     typealias Value = ProtobufFieldView
 
     let pool: TypePool
@@ -60,24 +60,13 @@ final class MessageReader: @unchecked Sendable {
         }
     }
 
-    /// Keeps the readers of one schema from record to record, with their memory and the types that they have found.
-    final class Spares: Sendable {
-        private let readers = Mutex<[MessageReader]>([])
-
-        func take() -> MessageReader? { self.readers.withLock { $0.popLast() } }
-
-        func keep(_ reader: MessageReader) {
-            if reader.isSmall { self.readers.withLock { $0.append(reader) } }
-        }
-    }
-
-    /// A reader that has needed more values and types than this, or more bytes, is not worth its memory.
+    /// A reader that has needed more values and types than this, or more bytes, is not kept for the next record.
     private static let keptCountMax = 300
     private static let keptBytesMax = 4096
 
     init(_ pool: TypePool) { self.pool = pool }
 
-    private var isSmall: Bool {
+    fileprivate var isSmall: Bool {
         self.values.capacity + self.pool.cachedCount <= Self.keptCountMax
             && self.compared.bytes.capacity <= Self.keptBytesMax
     }
@@ -99,6 +88,8 @@ final class MessageReader: @unchecked Sendable {
         self.values.append(value)
         return self.values.count - 1..<self.values.count
     }
+
+    subscript(index: Int) -> Value { self.values[index] }
 
     /// Zero if there are no values.
     func last(of values: Range<Int>) -> Value { values.isEmpty ? Value() : self.values[values.upperBound - 1] }
@@ -163,5 +154,16 @@ final class MessageReader: @unchecked Sendable {
             }
             throw SchemaError(.invalidData, error.description)
         }
+    }
+}
+
+/// Keeps the readers of one Protobuf schema from record to record, with their memory and the types that they have found.
+package final class SpareReaders: Sendable {
+    private let readers = Mutex<[MessageReader]>([])
+
+    func take() -> MessageReader? { self.readers.withLock { $0.popLast() } }
+
+    func keep(_ reader: MessageReader) {
+        if reader.isSmall { self.readers.withLock { $0.append(reader) } }
     }
 }

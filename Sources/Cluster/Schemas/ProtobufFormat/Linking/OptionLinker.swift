@@ -163,7 +163,7 @@ struct OptionLinker {
             var values: [OptionValue] = []
             if let scalar = field.kind.scalar {
                 let names = field.kind == .enumeration ? self.enumeration(of: field)?.names : nil
-                values = slot.values.map { reader.last(of: $0..<$0 + 1) }.map { value in
+                values = slot.values.map { reader[$0] }.map { value in
                     names?[Int(scalar.integer(of: value))].map(OptionValue.word) ?? Self.decode(value, as: scalar)
                 }
             } else {

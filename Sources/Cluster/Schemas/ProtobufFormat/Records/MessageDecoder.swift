@@ -189,8 +189,7 @@ struct MessageDecoder {
         case .fieldMask:
             var paths: [String] = []
             for index in slots.values(of: type.fields[0]) {
-                let path = self.reader.last(of: index..<index + 1)
-                paths.append(try Self.text(path, of: type.fields[0]).camelCased(startsUpper: false))
+                paths.append(try Self.text(self.reader[index], of: type.fields[0]).camelCased(startsUpper: false))
             }
             writer.string(paths.joined(separator: ","))
         case .timestamp, .duration:

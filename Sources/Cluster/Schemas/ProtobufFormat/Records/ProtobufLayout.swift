@@ -66,9 +66,7 @@ package final class ProtobufLayout {
     /// Writes the occurrences of a member as readable JSON. Returns false if that leaves out unknown fields.
     package func write(
         _ occurrences: ArraySlice<ProtobufFieldView>, of member: ValueType.Member, into writer: inout JSONWriter
-    )
-        throws(SchemaError) -> Bool
-    {
+    ) throws(SchemaError) -> Bool {
         let unknownCount = self.reader.unknownFieldCount
         let values = self.reader.begin(with: occurrences)
         // A translator has many layouts, which must not keep the memory of a large value.

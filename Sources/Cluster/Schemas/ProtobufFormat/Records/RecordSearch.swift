@@ -109,7 +109,7 @@ struct RecordSearch {
         return isFulfilled ?? self.test.holds(inJSON: json, at: Array(path))
     }
 
-    /// Most values need no parser: a short natural number, or text without escapes, as which a 64-bit integer is written too.
+    /// Reads a short natural number or a string without escapes, which need no parser. Nil for any other JSON.
     private static func plainValue(of json: UnsafeRawBufferPointer) -> FieldTest.Scalar? {
         guard json.first == UInt8(ascii: "\"") else { return Int(digits: json).map { .integer(Int128($0)) } }
         let end = json.plainText(from: 1).end
