@@ -55,6 +55,12 @@ public struct ByteSlice: Sendable {
         return ByteSlice(storage: self.storage, start: self.start + range.lowerBound, count: range.count)
     }
 
+    /// The slice of a borrowed part of these bytes.
+    public func slice(of part: UnsafeRawBufferPointer) -> ByteSlice {
+        let start = part.baseAddress.map { $0 - self.pointer } ?? 0
+        return self[start..<start + part.count]
+    }
+
     /// A copy of the bytes.
     public var array: [UInt8] { self.withUnsafeBytes { Array($0) } }
 }

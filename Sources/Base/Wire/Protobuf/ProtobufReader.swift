@@ -17,15 +17,10 @@ package struct ProtobufReader {
             case .varint: .varint(field.bits)
             case .fixed64: .fixed64(field.bits)
             case .fixed32: .fixed32(UInt32(field.bits))
-            case .bytes: .bytes(self.slice(field.content))
-            case .group: .group(self.slice(field.content))
+            case .bytes: .bytes(self.message.slice(of: field.content))
+            case .group: .group(self.message.slice(of: field.content))
             }
         return ProtobufField(field.number, value)
-    }
-
-    private func slice(_ content: UnsafeRawBufferPointer) -> ByteSlice {
-        let start = content.baseAddress.map { $0 - self.message.pointer } ?? 0
-        return self.message[start..<start + content.count]
     }
 }
 

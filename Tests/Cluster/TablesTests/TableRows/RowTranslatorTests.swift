@@ -60,6 +60,14 @@ struct RowTranslatorTests {
         try table.expect(["{'a':1,'m':{'1':6},'p':{'x':7,'y':8}}"])
     }
 
+    @Test("in Protobuf, the last of a text key wins, and an absent key is the empty one") func textKeys() throws {
+        let table = TestTable()
+        try table.add(.protobuf, "syntax='proto3'; message M { map<string,int32> m=1; }")
+        let entries: [[UInt8]] = [[10, 1, 97, 16, 1], [16, 2], [10, 1, 98], [10, 1, 97, 16, 3], [10, 0, 16, 4]]
+        table.add(payload: [0] + entries.flatMap { [10, UInt8($0.count)] + $0 })
+        try table.expect(["{'m':{'b':0,'a':3,'':4}}"])
+    }
+
     @Test("a nested message whose index a map may have shifted gets no columns") func ambiguousMessage() throws {
         let table = TestTable()
         let schema = """

@@ -8,16 +8,21 @@ struct ProtobufRow {
     private typealias Value = ProtobufFieldView
 
     private let layout: ProtobufLayout
+    /// The occurrences borrow its bytes.
+    private let payload: ByteSlice
     private var budget = Budget.values
 
     /// The years 1 to 9999.
     private static let timestampSeconds: ClosedRange<Int64> = -62_135_596_800...253_402_300_799
 
-    init(_ layout: ProtobufLayout) { self.layout = layout }
+    init(_ payload: ByteSlice, _ layout: ProtobufLayout) {
+        self.layout = layout
+        self.payload = payload
+    }
 
-    mutating func read(_ payload: ByteSlice, root: Step, _ tally: inout RowTally) throws {
-        defer { withExtendedLifetime(payload) {} }
-        root.occurrences.append(ProtobufField.Value.bytes(payload).view)
+    mutating func read(root: Step, _ tally: inout RowTally) throws {
+        defer { withExtendedLifetime(self.payload) {} }
+        root.occurrences.append(ProtobufField.Value.bytes(self.payload).view)
         defer { root.occurrences.removeAll(keepingCapacity: true) }
         try self.message(root.occurrences[...], root, &tally)
     }
@@ -85,7 +90,7 @@ struct ProtobufRow {
             try self.collect(entries[index...index], step, &tally)
             let last = field.occurrences.last ?? Value()
             let number = UInt64(bitPattern: self.integer(of: field))
-            latest[field.kind == .string ? .bytes(ByteSlice(copying: last.content)) : .varint(number)] = index
+            latest[field.kind == .string ? .bytes(self.payload.slice(of: last.content)) : .varint(number)] = index
         }
         step.open()
         for index in latest.values.sorted() {

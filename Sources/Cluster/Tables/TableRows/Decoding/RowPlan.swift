@@ -104,8 +104,8 @@ final class RowPlan {
         case .avro(let row): try row.read(payload, root: self.root, &tally)
         case .json: try JSONRow.read(payload, root: self.root, &tally)
         case .protobuf(let layout):
-            var row = ProtobufRow(layout)
-            try row.read(payload, root: self.root, &tally)
+            var row = ProtobufRow(payload, layout)
+            try row.read(root: self.root, &tally)
         }
         guard let overflow = self.overflow else { return }
         var writer = JSONWriter()
