@@ -164,6 +164,46 @@ struct ParquetFileTests {
         }
     }
 
+    @Test("owners equal an array while they become sparse and dense again") func owners() {
+        var random = SeededRandom(seed: 1)
+        var owners = Owners()
+        var expected: [Int32] = []
+        for _ in 0..<2000 {
+            switch random.next() % 16 {
+            case 0:
+                owners.removeAll()
+                expected = []
+            case 1...6 where !expected.isEmpty:
+                owners.removeLast()
+                expected.removeLast()
+            case let choice:
+                // An owner repeats in a list, and is skipped for a null.
+                let step: Int32 = choice == 14 ? 0 : choice == 15 ? 2 : 1
+                expected.append(max(0, (expected.last ?? -1) + step))
+                owners.append(expected[expected.count - 1])
+            }
+            #expect(Array(owners) == expected)
+            #expect((owners == Owners(count: expected.count)) == (expected == expected.indices.map { Int32($0) }))
+        }
+    }
+
+    @Test("values outlast growth, and a column is filled again after it has freed its memory") func growth() throws {
+        let buffer = try self.single(.binary)
+        let column = buffer.columns[0]
+        for sizes in [[0, 1, 300_000, 3, 2_000_000, 0], [1], [], [5, 0, 70]] {
+            let values = sizes.enumerated().map { ColumnValue.bytes([UInt8](repeating: UInt8($0 + 1), count: $1)) }
+            for value in values {
+                buffer.beginRow()
+                try self.store(self.text("replaced"), in: column)
+                try self.store(value, in: column)
+                try buffer.endRow()
+            }
+            let isEqual = (0..<buffer.rowCount).map { column.value(row: $0) } == values
+            #expect(isEqual, "\(sizes)")
+            buffer.removeAll()
+        }
+    }
+
     @Test("a list has the levels that Parquet defines") func listLevels() throws {
         let buffer = try self.single(.list(ColumnField(id: 2, name: "element", type: .int)), [nil])
         let list = buffer.columns[0]

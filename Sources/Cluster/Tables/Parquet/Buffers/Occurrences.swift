@@ -73,18 +73,15 @@ final class Occurrences {
 
 /// Ascending indexes. They take no memory as long as each is its own position, as in a column without nulls.
 struct Owners: RandomAccessCollection, Equatable {
-    private(set) var endIndex: Int
     /// How many of the first indexes are their own position.
     private var denseCount: Int
     private var others: [Int32] = []
 
     /// The indexes from 0 on.
-    init(count: Int = 0) {
-        self.endIndex = count
-        self.denseCount = count
-    }
+    init(count: Int = 0) { self.denseCount = count }
 
     var startIndex: Int { 0 }
+    var endIndex: Int { self.denseCount + self.others.count }
 
     @inline(__always)
     subscript(position: Int) -> Int32 {
@@ -93,24 +90,21 @@ struct Owners: RandomAccessCollection, Equatable {
 
     @inline(__always)
     mutating func append(_ owner: Int32) {
-        if self.denseCount == self.endIndex, Int(owner) == self.endIndex {
+        if self.others.isEmpty, Int(owner) == self.denseCount {
             self.denseCount += 1
         } else {
             self.others.append(owner)
         }
-        self.endIndex += 1
     }
 
     mutating func removeLast() {
         precondition(self.endIndex > 0)
-        if self.denseCount == self.endIndex { self.denseCount -= 1 } else { self.others.removeLast() }
-        self.endIndex -= 1
+        if self.others.popLast() == nil { self.denseCount -= 1 }
     }
 
     /// Frees memory that was mostly unused.
     mutating func removeAll() {
         self.others.removeAll(keepingCapacity: 4 * self.others.count >= self.others.capacity)
         self.denseCount = 0
-        self.endIndex = 0
     }
 }

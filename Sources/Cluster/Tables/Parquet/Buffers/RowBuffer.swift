@@ -37,7 +37,7 @@ package final class RowBuffer {
     /// The number of ended rows.
     package var rowCount: Int { self.root.count - (self.root.isRowOpen ? 1 : 0) }
 
-    /// The memory in use, and the levels that a file needs for the elements of lists. It visits every column.
+    /// At least the memory in use, and the levels that a file needs for the elements of lists. It visits every column.
     package var byteCount: Int {
         var size = 4 * self.root.count
         for column in self.all { size += 4 * column.own.count + column.values.byteCount }
