@@ -23,7 +23,7 @@ struct ClusterReader {
     ///
     /// - Parameters:
     ///   - wanted: of one kind; nil for all, except for schemas and connectors.
-    ///   - only: the one user, quota or role to ask for, instead of listing all.
+    ///   - only: the one user, quota or role to ask for, instead of listing all. The other kinds ignore it.
     mutating func read(_ kind: ResourceKind, _ wanted: [Resource]?, only: Resource? = nil) async throws {
         switch kind {
         case .topic: try await self.readTopics(wanted)

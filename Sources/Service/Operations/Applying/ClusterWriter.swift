@@ -16,8 +16,6 @@ struct ClusterWriter {
     private(set) var wasThrottled = false
     private(set) var schemaChangeCount = 0
     private var registered: [ResourceKey: Set<JSONValue>] = [:]
-    /// What the last reading has found, and for how many more steps it serves.
-    private var existing: (kind: ResourceKind, keys: Set<ResourceKey>, stepsLeft: Int) = (.topic, [], 0)
 
     init(admin: Admin) { self.admin = admin }
 
@@ -67,34 +65,18 @@ struct ClusterWriter {
         throw ApplyError("there is no receiver '\(unknown.excerpt)' that you may use; add it, or correct the file")
     }
 
-    /// Leaves out the creation of what has appeared since the plan. For some kinds, the cluster would overwrite it.
+    /// Leaves out the creation of what has appeared since the plan. The cluster would overwrite it, or confirm the
+    /// creation of an equal ACL or rule, which the set could then prune. So each batch needs a reading of its own.
     mutating func withoutTaken(_ steps: [ApplyStep]) async throws -> [ApplyStep] {
         for step in steps { self.failures[step.key] = nil }
         self.throttled.subtract(steps.map(\.key))
         guard let first = steps.first, first.action == .create, first.key.kind != .topic else { return steps }
-        if self.existing.kind == first.key.kind, self.existing.stepsLeft >= steps.count {
-            self.existing.stepsLeft -= steps.count
-        } else {
-            try await self.readExisting(first.resource)
-        }
-        for step in steps where self.existing.keys.contains(step.key) && self.createdIDs[step.key] == nil {
+        var reader = ClusterReader(admin: self.admin)
+        try await reader.read(first.key.kind, steps.map(\.resource), only: first.resource)
+        for step in steps where reader.state.resources[step.key] != nil && self.createdIDs[step.key] == nil {
             try self.fail(step, ApplyError("another client has just created it"))
         }
         return steps.filter { self.failures[$0.key] == nil }
-    }
-
-    /// Asks for the resource by name. ACLs, rules and mirrors are only listed as a whole, but are never overwritten. Their
-    /// list serves as many further steps as it is long, so that the work is linear.
-    private mutating func readExisting(_ resource: Resource) async throws {
-        let kind = resource.key.kind
-        var reader = ClusterReader(admin: self.admin)
-        do {
-            try await reader.read(kind, [resource], only: resource)
-        } catch let error as ClientError where kind == .quota && error.code == .refused(.invalidRequest) {
-            // No quota can have this entity, and its creation will tell why.
-        }
-        let keys = Set(reader.state.resources.keys)
-        self.existing = (kind, keys, [.acl, .alertRule, .mirror].contains(kind) ? keys.count : 0)
     }
 
     mutating func perform(_ steps: [ApplyStep]) async throws {

@@ -103,6 +103,8 @@ package struct ResourceFiles {
         case .quota:
             resource = Resource(quota: fields)
             try node.require(!resource.key.name.isEmpty, "user", "is missing; give it, client_id, ip or defaults")
+            let types = resource.quotaEntity.keys
+            try node.require(types.count == 1 || !types.contains("ip"), "ip", "cannot go with user or client_id")
             try node.require(
                 resource.strings("defaults").allSatisfy { fields[$0] == nil }, "defaults",
                 "lists a key that also has a name")

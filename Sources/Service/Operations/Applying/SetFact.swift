@@ -182,7 +182,7 @@ struct FactLog {
 
 extension Array {
     /// Consecutive parts that weigh at most `limit`, unless one element weighs more.
-    func batches(upTo limit: Int, weight: (Element) -> Int = { _ in 1 }) -> [[Element]] {
+    func batches(upTo limit: Int, weight: (Element) -> Int) -> [[Element]] {
         var batches: [[Element]] = []
         var room = 0
         for element in self {

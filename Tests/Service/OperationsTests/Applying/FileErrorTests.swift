@@ -20,6 +20,18 @@ struct FileErrorTests {
         for (fields, expected) in cases { #expect(self.errors("{kind: AlertRule, name: r, \(fields)}") == expected) }
     }
 
+    @Test("The quota of an address has no other part")
+    func quotas() {
+        let refusal = ["f:1: 'ip' cannot go with user or client_id"]
+        let cases: [(String, [String])] = [
+            ("ip: 10.0.0.1", []), ("user: u, defaults: [client_id]", []), ("ip: 10.0.0.1, user: u", refusal),
+            ("client_id: c, defaults: [ip]", refusal),
+        ]
+        for (fields, expected) in cases {
+            #expect(self.errors("{kind: Quota, \(fields), connection_creation_rate: 5}") == expected)
+        }
+    }
+
     @Test("A syntax error names tabs, fences and no-break spaces")
     func hints() {
         let cases: [(String, String)] = [
