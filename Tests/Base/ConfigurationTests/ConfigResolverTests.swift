@@ -4,6 +4,16 @@ import Testing
 
 @Suite("Configuration descriptions")
 struct ConfigResolverTests {
+    @Test("a secret that overrides an inherited value is hidden in the synonyms too")
+    func secretOverride() throws {
+        let key = try #require(ConfigTable.broker["ssl.key.password"])
+        let resolver = ConfigResolver(layers: ConfigLayers(properties: try PropertyFile.parse("", file: "f")))
+        let inherited = try #require(resolver.broker(names: [key.name]).first)
+        let config = inherited.overridden(by: "secret", from: .dynamicTopic, key: key)
+        #expect(config.value == nil)
+        #expect(config.synonyms == [.init(name: key.name, value: nil, source: .dynamicTopic)])
+    }
+
     @Test("a topic's retention lists all synonyms in order of precedence")
     func topicSynonyms() throws {
         var layers = ConfigLayers(properties: try PropertyFile.parse("log.retention.hours=2", file: "f"))

@@ -29,17 +29,15 @@ package struct DescribedConfig: Hashable, Sendable {
     /// This inherited config for a topic or a group whose own value is `text`. Nil changes nothing.
     package func overridden(by text: String?, from source: ConfigSource, key: ConfigKey) -> DescribedConfig {
         guard let text else { return self }
-        let value: String?
+        var config = self
         do {
-            value = try key.parse(text).text
+            config.value = self.isSensitive ? nil : try key.parse(text).text
         } catch {
             // Another version has accepted it. A topic then uses what it inherits.
-            value = source == .dynamicTopic ? self.value : text
+            if source != .dynamicTopic { config.value = text }
         }
-        var config = self
-        config.value = self.isSensitive ? nil : value
         config.source = source
-        config.synonyms.insert(Synonym(name: self.name, value: value, source: source), at: 0)
+        config.synonyms.insert(Synonym(name: self.name, value: config.value, source: source), at: 0)
         return config
     }
 
