@@ -90,21 +90,20 @@ struct TopicDescription: Sendable {
             let chosen = parsed.has("--exclude-internal") ? topics.filter { !$0.isInternal } : topics
             let outcomes = try await admin.settings(
                 of: chosen.map { .topic($0.name) }, inherited: ["min.insync.replicas", CloudConfigKey.storage])
-            for (topic, outcome) in zip(chosen, outcomes)
-            where outcome.error?.code != .refused(.unknownTopicOrPartition) {
+            let deleted = Set(outcomes.filter { $0.error?.code == .refused(.unknownTopicOrPartition) }.map(\.subject))
+            for (topic, outcome) in zip(chosen, outcomes) where !deleted.contains(outcome.subject) {
                 var description = TopicDescription(
                     topic: topic, shown: [], settings: try outcome.result.get(), offsets: [:], zones: zones,
                     moves: moves, mirrors: mirrors)
                 if needsOverrides, !description.settings.contains(where: \.isOwn) { continue }
-                let shown = topic.partitions.indices.filter { index in
+                description.shown = topic.partitions.indices.filter { [description] index in
                     filters.allSatisfy { $0.fits(description, index) }
                 }
-                description.shown = shown
                 if isFiltered && description.shown.isEmpty { continue }
                 found.append(description)
             }
             if parsed.has("--offsets") { try await self.addOffsets(to: &found, admin) }
-            return (found, topics.map(\.name))
+            return (found, topics.map(\.name).filter { !deleted.contains(.topic($0)) })
         }
         if parsed.has("--json") {
             terminal.write(JSONValue.array(found.map(\.json)).indentedText + "\n")
