@@ -105,10 +105,6 @@ package struct ConfigResolver: Sendable {
 
     private func value(of key: ConfigKey) -> String? {
         guard let text = self.layers.storedText(key.name), !self.isReplaced(key) else { return key.defaultValue.text }
-        return Self.shown(text, of: key)
-    }
-
-    private static func shown(_ text: String, of key: ConfigKey) -> String? {
         do {
             return try key.parse(text).text
         } catch {

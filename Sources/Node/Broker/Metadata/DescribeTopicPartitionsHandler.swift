@@ -30,9 +30,7 @@ struct DescribeTopicPartitionsHandler: Sendable {
             request.respond(response)
             return
         }
-        let all = wanted.isEmpty ? self.metadata.sortedTopics(of: view.image) : []
-        let start = all.partitioningIndex { $0.name >= message.cursor?.topicName ?? "" }
-        let names = wanted.isEmpty ? AnySequence(all[start...].lazy.map(\.name)) : AnySequence(Set(wanted).sorted())
+        let names = wanted.isEmpty ? self.metadata.sortedTopics(of: view.image).map(\.name) : Set(wanted).sorted()
         var denied: [TopicPartitionPage.Topic] = []
         let limit = min(Int(message.responsePartitionLimit), self.partitionsMax)
         var page = TopicPartitionPage(view: view, limit: limit)

@@ -17,10 +17,7 @@ package struct ListenerView {
         self.aside = aside
     }
 
-    /// The unfenced brokers with this listener, in ascending order of id.
-    var reachableBrokers: [(broker: BrokerRegistration, endpoint: Endpoint)] { self.listedBrokers(with: []) }
-
-    /// The reachable brokers and those of `fenced` with this listener, in ascending order of id.
+    /// The brokers with this listener that are unfenced or among `fenced`, in ascending order of id.
     package func listedBrokers(with fenced: Set<NodeID>) -> [(broker: BrokerRegistration, endpoint: Endpoint)] {
         self.image.brokerIDs.compactMap { id in
             guard let broker = self.image.brokers[id], !broker.isFenced || fenced.contains(id),
@@ -60,7 +57,7 @@ package struct ListenerView {
     /// The broker that clients should use for controller requests, because they cannot connect to the controller. It is
     /// a random reachable broker, or none.
     package func brokerForController(random: inout some RandomNumberGenerator) -> NodeID {
-        let others = self.reachableBrokers.filter { $0.broker.id != self.aside }
+        let others = self.listedBrokers(with: []).filter { $0.broker.id != self.aside }
         return others.randomElement(using: &random)?.broker.id ?? .none
     }
 }

@@ -63,8 +63,8 @@ package struct GroupReport: Hashable, Sendable {
     package init(
         _ group: DescribedGroup, committed: [TopicPartition: Offset], ends: [TopicPartition: Offset],
         unread: [TopicPartition: UnreadSample], newest: [TopicPartition: Timestamp],
-        shares: [TopicPartition: ShareOffset] = [:],
-        leaderless: Set<TopicPartition> = [], logStarts: [TopicPartition: Offset] = [:], now: Timestamp
+        shares: [TopicPartition: ShareOffset] = [:], leaderless: Set<TopicPartition> = [],
+        logStarts: [TopicPartition: Offset] = [:], now: Timestamp
     ) {
         self.group = group
         self.now = now
@@ -75,8 +75,7 @@ package struct GroupReport: Hashable, Sendable {
                 partition: partition, committed: committed[partition].flatMap { $0 >= 0 ? $0 : nil },
                 end: ends[partition] ?? .unknown, hasLeader: !leaderless.contains(partition),
                 owner: owners[partition], unread: unread[partition],
-                idleSince: newest[partition].flatMap { $0 >= 0 ? $0 : nil },
-                share: shares[partition],
+                idleSince: newest[partition].flatMap { $0 >= 0 ? $0 : nil }, share: shares[partition],
                 logStart: logStarts[partition])
         }
     }
@@ -171,8 +170,7 @@ package struct GroupReport: Hashable, Sendable {
         let unread = await UnreadSampler.samples(from: starts, admin.cluster, timeout: self.sampleMax)
         var report = GroupReport(
             group, committed: committed, ends: ends, unread: unread, newest: newest, shares: shares,
-            leaderless: Set(leaders.filter { $0.value < 0 }.keys), logStarts: logStarts,
-            now: WallClock.now())
+            leaderless: Set(leaders.filter { $0.value < 0 }.keys), logStarts: logStarts, now: WallClock.now())
         guard isQueue || group.isNotReady else { return report }
         do {
             report.add(details: try await RouteCall(admin: admin).json("GET", "/group", query: ["id": id]))

@@ -208,8 +208,8 @@ extension Consumer {
             else { continue }
             if let haul = self.take(answer, of: partition, from: node) { hauls.append(haul) }
         }
-        // A fetch at the end of its partitions waits at the broker, and so do all later requests of the connection.
-        // The handler may stop there, so it comes first. Otherwise it works while the next fetch is in flight.
+        // While there are more records, the handler works with the next fetch in flight. At the end it runs first, because
+        // it may stop there: another fetch would wait at the broker, and delay all later requests of the connection.
         let hasMore = hauls.contains { $0.partition.position < $0.end }
         if !hasMore { self.hand(over: hauls) }
         if !self.isClosed { self.drive() }
