@@ -246,6 +246,28 @@ extension MirrorRouteTests {
         }
     }
 
+    @Test("a failback finds the divergence of each partition when it searches several topics together")
+    func severalTopics() throws {
+        try self.run(canTurn: true) { api in
+            try api.withSource { source in
+                try await source.createTopic(TopicDraft("bills", partitionCount: 2, replicationFactor: 1))
+                try await source.waitForLeaders(of: "bills", partitionCount: 2)
+                try await source.cluster.append(count: 1, to: "bills")
+            }
+            try api.play(
+                """
+                until GET mirrors/old -> 200 copied_records=4; lag_records=0
+                POST mirrors/old/failover {} -> 200
+                """)
+            try api.withSource { try await $0.cluster.append(count: 2, to: "orders") }
+            try api.play(
+                """
+                until source \(Self.failBack) -> 200 step=done; topics.action=[resume,cut];
+                    topics.0.partitions.diverged_at=[1,0]; topics.1.partitions.diverged_at=[3]
+                """)
+        }
+    }
+
     @Test(
         "a transaction that only the old site has committed is set aside, although its record is below the divergence")
     func strandedTransaction() throws {

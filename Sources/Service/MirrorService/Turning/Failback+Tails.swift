@@ -95,50 +95,61 @@ extension Failback {
                 log.cutFloor = plan.cutFloor(of: index, in: pair.topic, isCompacted: isCompactedHere)
                 topic.logs.append(log)
             }
-            topics.append(try await self.findDivergences(in: topic, of: pair, plan, clients))
+            topics.append(topic)
+        }
+        return try await self.findDivergences(in: topics, plan, clients)
+    }
+
+    /// - Parameter given: in the order of the plan's pairs.
+    private mutating func findDivergences(in given: [ComparedTopic], _ plan: FailbackPlan, _ clients: LinkClients)
+        async throws -> [ComparedTopic]
+    {
+        var topics = given
+        var unknown: [(place: Int, index: Int)] = []
+        for (place, pair) in plan.pairs.enumerated() {
+            for (index, log) in given[place].logs.enumerated() {
+                if let offset = self.knownDivergence(of: log, in: pair, plan) {
+                    topics[place].logs[index].divergence = offset
+                } else {
+                    unknown.append((place, index))
+                }
+            }
+        }
+        for start in stride(from: 0, to: unknown.count, by: Self.searchesAtOnce) {
+            let part = unknown[start...].prefix(Self.searchesAtOnce)
+            let results = await part.concurrentMap {
+                [turn] (place: Int, index: Int) async -> Result<Offset, TurnHalt> in
+                let hints = plan.pairs[place].copy.sharedEnds
+                let reader = TailReader(turn: turn, link: plan.link, clients: clients, topic: given[place])
+                return await reader.divergence(
+                    of: given[place].logs[index], hint: index < hints.count ? hints[index] : Offset.unknown)
+            }
+            for ((place, index), result) in zip(part, results) {
+                let topic = plan.pairs[place].topic
+                let log = given[place].logs[index]
+                let offset = try result.get()
+                topics[place].logs[index].divergence = offset
+                self.divergences[TopicIDPartition(topicID: topic.id, partition: log.partition)] = KnownDivergence(
+                    offset: offset, ownEnd: log.ours.upperBound, leaderEpoch: topic[log.partition]?.leaderEpoch)
+            }
         }
         return topics
     }
 
-    private mutating func findDivergences(
-        in given: ComparedTopic, of pair: FailbackPlan.Pair, _ plan: FailbackPlan, _ clients: LinkClients
-    ) async throws -> ComparedTopic {
-        var topic = given
-        var unknown: [Int] = []
-        for (index, log) in given.logs.enumerated() {
-            let end = log.ours.upperBound
-            let epoch = pair.topic[log.partition]?.leaderEpoch
-            if let known = self.divergences[TopicIDPartition(topicID: pair.topic.id, partition: log.partition)],
-                known.ownEnd == end, known.leaderEpoch == nil || known.leaderEpoch == epoch,
-                known.offset <= log.source.upperBound
-            {
-                topic.logs[index].divergence = known.offset
-            } else if pair.mirror?.state == .stopped, end <= log.source.upperBound,
-                plan.leader(of: log.partition, in: pair.topic)?.openProducers.isEmpty == false
-            {
-                // Only a cut opens a transaction in a stopped log.
-                topic.logs[index].divergence = end
-            } else {
-                unknown.append(index)
-            }
+    /// Nil if the divergence needs a search.
+    private func knownDivergence(of log: ComparedTopic.Log, in pair: FailbackPlan.Pair, _ plan: FailbackPlan) -> Offset?
+    {
+        let end = log.ours.upperBound
+        let epoch = pair.topic[log.partition]?.leaderEpoch
+        if let known = self.divergences[TopicIDPartition(topicID: pair.topic.id, partition: log.partition)],
+            known.ownEnd == end, known.leaderEpoch == nil || known.leaderEpoch == epoch,
+            known.offset <= log.source.upperBound
+        {
+            return known.offset
         }
-        let reader = TailReader(turn: self.turn, link: plan.link, clients: clients, topic: given)
-        let hints = pair.copy.sharedEnds
-        for start in stride(from: 0, to: unknown.count, by: Self.searchesAtOnce) {
-            let part = unknown[start...].prefix(Self.searchesAtOnce)
-            let results = await part.concurrentMap { index in
-                await reader.divergence(
-                    of: given.logs[index], hint: index < hints.count ? hints[index] : Offset.unknown)
-            }
-            for (index, result) in zip(part, results) {
-                let log = given.logs[index]
-                let offset = try result.get()
-                topic.logs[index].divergence = offset
-                self.divergences[TopicIDPartition(topicID: pair.topic.id, partition: log.partition)] = KnownDivergence(
-                    offset: offset, ownEnd: log.ours.upperBound, leaderEpoch: pair.topic[log.partition]?.leaderEpoch)
-            }
-        }
-        return topic
+        // Only a cut opens a transaction in a stopped log.
+        let isOpen = plan.leader(of: log.partition, in: pair.topic)?.openProducers.isEmpty == false
+        return pair.mirror?.state == .stopped && end <= log.source.upperBound && isOpen ? end : nil
     }
 
     /// Returns the topic with the transactions that its cuts revoke.

@@ -58,9 +58,11 @@ struct Failback {
         switch try plan.next(for: self.turn.peer?.action) {
         case .stop(let stopped):
             try await self.checkStarts(of: plan.pairs.filter { $0.mirror == nil }, lineage, link, clients)
-            let part = Array(stopped.prefix(MirrorChange.topicsMax))
-            let refusals = try await self.mirrors.send(.stop(part, link: link.id))
-            try await self.turn.confirm(part.map(\.id), refusals: refusals, since: image)
+            for start in stride(from: 0, to: stopped.count, by: MirrorChange.topicsMax) where self.turn.isWanted {
+                let part = Array(stopped[start...].prefix(MirrorChange.topicsMax))
+                let refusals = try await self.mirrors.send(.stop(part, link: link.id))
+                try await self.turn.confirm(part.map(\.id), refusals: refusals, since: image)
+            }
         case .report:
             self.noteEnds(in: plan)
             self.turn.reach(.done)
@@ -168,16 +170,10 @@ struct Failback {
 
     /// Names all aside topics, also those that an interrupted command has filled.
     private func finish(_ link: MirrorLink) {
-        let names = self.mirrors.image.mirrorTopics(of: link.name).filter { $0.mirror.state != .promoted }.map(
-            \.topic.name)
-        self.turn.update { progress in
-            var topics = Dictionary(progress.topics.map { ($0.name, $0) }) { $1 }
-            for name in names {
-                var topic = topics[name] ?? TurnedTopic(name: name, action: .resume)
-                topic.asideTopic = self.asideTopic(of: name, link)
-                topics[name] = topic
-            }
-            progress.topics = topics.values.sorted { $0.name < $1.name }
+        for (ours, mirror) in self.mirrors.image.mirrorTopics(of: link.name) where mirror.state != .promoted {
+            var topic = self.turn.notedTopic(named: ours.name) ?? TurnedTopic(name: ours.name, action: .resume)
+            topic.asideTopic = self.asideTopic(of: ours.name, link)
+            self.turn.note(topics: [topic])
         }
         self.turn.reach(.done)
     }

@@ -1,6 +1,5 @@
 import Core
 import Metadata
-import Networking
 import Replicas
 import Serving
 import Wire
@@ -32,18 +31,8 @@ extension Mirrors {
     }
 
     private func collectLogs(_ query: TurningLog.Query) async -> [TopicIDPartition: [TurningLog]] {
-        let image = self.image
-        let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
-        let answers = await brokers.concurrentMap { broker -> [TurningLog] in
-            do {
-                let result = await self.call(.mirrorLogs, query.payload, to: broker, timeout: .seconds(3))
-                return try [TurningLog](payload: try result.get())
-            } catch {
-                // Its replicas count as silent.
-                return []
-            }
-        }
-        return Dictionary(grouping: answers.joined()) { $0.id }
+        let answers: [NodeID: [TurningLog]] = await self.askBrokers(.mirrorLogs, query.payload)
+        return Dictionary(grouping: answers.sorted { $0.key < $1.key }.flatMap(\.value)) { $0.id }
     }
 }
 

@@ -17,8 +17,10 @@ final class Turn: Sendable {
     private let state: Mutex<State>
 
     private struct State {
+        /// Without its topics and omissions.
         var progress = TurnProgress()
-        /// Includes those that `progress` does not list, so that a repeated step counts none twice.
+        var topics: [String: TurnedTopic] = [:]
+        /// Includes those that a response does not list, so that a repeated step counts none twice.
         var omissions: Set<Omission> = []
         var askedAt: Instant
         var patience: Interval
@@ -56,7 +58,11 @@ final class Turn: Sendable {
             }
         }
         await self.mirrors.wait { self.isOver || self.mirrors.now - now >= Promotion.requestWait }
-        return self.state.withLock { $0.progress }
+        let state = self.state.withLock { $0 }
+        var progress = state.progress
+        progress.topics = state.topics.values.sorted { $0.name < $1.name }
+        progress.omissions = TurnProgress.list(state.omissions, isForPeer: self.peer != nil)
+        return progress
     }
 
     /// Calls `step` until the turn is over.
@@ -109,18 +115,14 @@ final class Turn: Sendable {
 
     /// Adds to the progress. A topic replaces an earlier one of its name.
     func note(topics: [TurnedTopic] = [], omissions: [Omission] = []) {
-        let names = Set(topics.map(\.name))
-        let all: Set<Omission> = self.state.withLock { state in
+        self.state.withLock { state in
+            guard !state.progress.isOver else { return }
+            for topic in topics { state.topics[topic.name] = topic }
             if state.omissions.count < TurnProgress.countedMax { state.omissions.formUnion(omissions) }
-            return state.omissions
-        }
-        let listed: [Omission]? = omissions.isEmpty ? nil : TurnProgress.list(all, isForPeer: self.peer != nil)
-        self.update { progress in
-            let others = progress.topics.filter { !names.contains($0.name) }
-            progress.topics = (others + topics).sorted { $0.name < $1.name }
-            if let listed { progress.omissions = listed }
         }
     }
+
+    func notedTopic(named name: String) -> TurnedTopic? { self.state.withLock { $0.topics[name] } }
 
     /// Does nothing once the turn is over.
     func update(_ change: (inout TurnProgress) -> Void) {
