@@ -1,7 +1,6 @@
 import Core
 import Metadata
 import Mirroring
-import Synchronization
 import System
 
 extension MirrorService {
@@ -11,7 +10,7 @@ extension MirrorService {
             -> @Sendable () -> [MetricRegistry.Sample]
         {
             { [weak self] in
-                (self?.figures.withLock { $0 } ?? []).map {
+                (self?.figures ?? []).map {
                     (["mirror": $0.link.name], value($0, MirrorLag($0.report.partitions)))
                 }
             }
@@ -40,7 +39,7 @@ extension MirrorService {
             [mirrors] in
             let image = mirrors.image
             return image.mirrorLinks.flatMap { link in
-                let topics = MirrorStatus(link, image: image, reports: [:]).topics
+                let topics = MirrorStatus(link, image: image).topics
                 return MirrorStatus.Condition.allCases.map { state -> MetricRegistry.Sample in
                     (["mirror": link.name, "state": state.rawValue], Double(topics.count { $0.condition == state }))
                 }

@@ -17,7 +17,7 @@ import Wire
 package final class MirrorService: NodeComponent, @unchecked Sendable {
     // Unchecked: the mutable state outside of locks is accessed on the mirror's loop only.
 
-    /// A link as of the last second, for metrics and findings.
+    /// A link as of its last report, for metrics and findings.
     struct Figures: Sendable {
         let link: MirrorLink
         let report: MirrorReport
@@ -25,7 +25,8 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     }
 
     let mirrors: Mirrors
-    let figures = Mutex<[Figures]>([])
+    /// By the name of the link.
+    private let latest = Mutex<[String: Figures]>([:])
     private let services: CopyServices
     fileprivate let replication: ReplicaServices
     private var copiers: [String: LinkCopier] = [:]
@@ -35,6 +36,8 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     private var image = MetadataImage()
 
     private static let tickInterval = Interval.seconds(1)
+
+    var figures: [Figures] { self.latest.withLock { $0 }.values.sorted { $0.link.name < $1.link.name } }
 
     private var loop: EventLoop { self.services.runtime.loop }
 
@@ -177,14 +180,12 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     }
 
     private func tick() {
-        var figures: [Figures] = []
         for (_, copier) in self.copiers.sorted(by: { $0.key < $1.key }) {
             copier.tick()
-            let report = self.report(of: copier)
-            copier.account(report)
-            figures.append(Figures(link: copier.link, report: report, copied: copier.copied))
+            if copier.isReportDue { _ = self.report(of: copier) }
         }
-        self.figures.withLock { [figures] in $0 = figures }
+        let names = Set(self.copiers.keys)
+        self.latest.withLock { latest in latest = latest.filter { names.contains($0.key) } }
         self.isTicking = !self.copiers.isEmpty
         if self.isTicking { _ = self.loop.schedule(after: Self.tickInterval) { [weak self] in self?.tick() } }
     }
@@ -192,6 +193,8 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     private func report(of copier: LinkCopier) -> MirrorReport {
         var report = copier.report()
         report.round = self.keepers[copier.link.id]?.report
+        let figures = Figures(link: copier.link, report: report, copied: copier.copied)
+        self.latest.withLock { $0[figures.link.name] = figures }
         return report
     }
 
@@ -222,7 +225,7 @@ private struct MirrorFindings: FindingSource {
     let checks = [MirrorChecks.name]
 
     func observe(at time: Timestamp) -> [Observation]? {
-        self.service.figures.withLock { $0 }.flatMap {
+        self.service.figures.flatMap {
             MirrorChecks($0.link, pace: self.pace).observe($0.report, image: self.service.mirrors.image, at: time)
         }
     }

@@ -139,7 +139,7 @@ struct FollowingTests {
     func internalTopics() {
         let names = ["__amazon_msk_canary", "__remote_log_metadata", "_schemas", "app-changelog", "connect-offsets"]
         let source = names.map { SourceTopic(name: $0, id: .zero, partitionCount: 1) }
-        let plan = TopicPlan(self.link, source: source, image: MetadataImage()) { _ in true }
+        let plan = TopicPlan([], source: source, image: MetadataImage()) { _ in true }
         #expect(plan.new.map(\.name) == Array(names.suffix(3)))
     }
 

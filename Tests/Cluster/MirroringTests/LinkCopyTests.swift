@@ -21,6 +21,7 @@ private final class Driver: CopyView {
     private(set) var line: LineID?
     private(set) var verdicts: [CopyVerdict] = []
     private(set) var tailReader: CopyID?
+    private(set) var logReadCount = 0
     private var endOffset: Offset
     private let rules: CopyRules
     private var sentGaps = CopyGaps()
@@ -47,6 +48,7 @@ private final class Driver: CopyView {
     func address(of node: NodeID) -> String? { nil }
 
     func log(of id: CopyID) -> MirroredLog? {
+        self.logReadCount += 1
         let bounds = LogBounds(startOffset: 0, endOffset: self.endOffset)
         return MirroredLog(bounds: bounds, highWatermark: self.endOffset, openTransaction: nil, refusal: .noError)
     }
@@ -117,6 +119,15 @@ private final class Driver: CopyView {
         self.machine.gapsSent()
     }
 
+    /// Gives the topic this many partitions.
+    func grow(to count: Int32) {
+        for index in (0..<count).map({ PartitionIndex($0) }) {
+            let id = TopicIDPartition(topicID: .zero, partition: index)
+            let name = TopicPartition(topic: "t", partition: index)
+            self.machine.lead(name, id: id, mirror: self.mirror, rules: self.rules, self)
+        }
+    }
+
     /// The source refuses the fetch in flight, and then tells its first offset.
     func sourceBegins(at start: Offset) -> [String] {
         self.receive(fetched(sourceAnswer([], end: start, error: .offsetOutOfRange)))
@@ -136,6 +147,7 @@ private final class Driver: CopyView {
         case .confirm(let verdicts):
             self.verdicts = verdicts
             return "confirm"
+        case .send(.fetch(let request, _), _, _) where request.topics.isEmpty: return "idle for \(request.maxWaitMs)"
         case .send(.fetch(let request, _), _, _): return "fetch \(request.topics[0].partitions[0].fetchOffset)"
         case .send(.retentions, _, _): return "retentions"
         case .followStart(let start, _): return "start at \(start)"
@@ -260,6 +272,9 @@ struct LinkCopyTests {
         answer.logStartOffset = 2
         let effects: [String] = Array(driver.receive(fetched(answer)).prefix(2))
         #expect(effects == ["start at 2", "append 0..<3"])
+        // This log has kept its start, so each report repeats the order.
+        _ = driver.machine.report(driver)
+        #expect(driver.advance() == ["start at 2"])
     }
 
     @Test("a batch that would keep records below the source's start fails the copy", arguments: [true, false])
@@ -275,7 +290,7 @@ struct LinkCopyTests {
         driver.findLeader()
         let effects: [String] = driver.receive(fetched(answer))
         #expect(effects.contains("append 0..<3") == isValid)
-        driver.machine.account(MirrorReport(), now: driver.now)
+        _ = driver.machine.report(driver)
         #expect(driver.advance().contains("confirm") != isValid)
     }
 
@@ -302,7 +317,7 @@ struct LinkCopyTests {
             let fetch = "fetch \(start)"
             var effects: [String] = driver.sourceBegins(at: start)
             driver.machine.gapsSent()
-            driver.machine.account(MirrorReport(), now: driver.now)
+            _ = driver.machine.report(driver)
             effects += driver.advance(milliseconds: 1000)
             let reports: [String] = effects.filter { $0 == "store gaps" }
             #expect(reports.count == 2)
@@ -428,10 +443,10 @@ struct LinkCopyTests {
         try driver.receive(records(0, "a"))
         try driver.receive(records(4, "b"))
         driver.receive(.retentions(["t": 0]))
-        for _ in 0..<2 { driver.machine.account(MirrorReport(), now: driver.now) }
+        for _ in 0..<2 { _ = driver.machine.report(driver) }
         #expect(driver.advance(milliseconds: 20) == ["confirm"])
         driver.machine.verdictsChecked(.success(driver.verdicts), driver)
-        driver.machine.account(MirrorReport(), now: driver.now)
+        _ = driver.machine.report(driver)
         #expect(driver.advance() == ["disconnect"])
     }
 
@@ -484,6 +499,68 @@ struct LinkCopyTests {
         #expect(driver.advance(milliseconds: 1000) == [])
         driver.machine.tick(driver)
         #expect(driver.advance() == ["find leaders"])
+    }
+}
+
+struct IdleLinkTests {
+    @Test(
+        "a report reads each log once, and a large link makes few of its own",
+        arguments: [(1, 1), (200, 1), (600, 3), (2000, 7)] as [(Int32, Int64)])
+    func reports(partitionCount: Int32, seconds: Int64) {
+        let driver = Driver()
+        driver.grow(to: partitionCount)
+        let report = driver.machine.report(driver)
+        #expect(report.partitions.map(\.id.partition.rawValue) == Array(0..<partitionCount))
+        #expect(driver.logReadCount == Int(partitionCount))
+        let due: Int64? = (1...10).first { driver.machine.isReportDue(now: driver.now + .seconds($0)) }
+        #expect(due == seconds)
+    }
+
+    @Test(
+        "a large session that does not change waits longer, unless the link has released commits",
+        arguments: [(1, 500), (2000, 1000), (4100, 2000)] as [(Int32, Int)])
+    func fetches(partitionCount: Int32, milliseconds: Int) {
+        let driver = Driver()
+        driver.grow(to: partitionCount)
+        driver.findLeader()
+        var empty = FetchResponse()
+        empty.sessionId = 9
+        #expect(driver.receive(.fetch(empty)) == ["idle for \(milliseconds)"])
+        driver.ask(round: 1, releasing: 0)
+        #expect(driver.receive(.fetch(empty)) == ["idle for 50"])
+        driver.ask(round: nil)
+        #expect(driver.receive(.fetch(empty)) == ["idle for 500"])
+    }
+
+    @Test("the topics of a link are listed anew only after a topic or a config has changed")
+    func topics() throws {
+        let link = MirrorLink(name: "old", id: 7, file: "old")
+        var mirror = MirrorTopic(link: "old", sourceID: .zero, followsConfigs: true, at: 0)
+        var topic = TopicRecord()
+        topic.name = "t"
+        topic.topicId = TopicID(KafkaUUID(high: 1, low: 2))
+        var partition = PartitionRecord()
+        partition.topicId = topic.topicId
+        partition.replicas = [1]
+        partition.isr = [1]
+        partition.leader = 1
+        var image = MetadataImage()
+        var topics = LinkTopics()
+        func isListedAnew(after record: MetadataRecord) throws -> Bool {
+            let before = topics.all
+            try image.apply(record, at: image.lastOffset + 1, epoch: 0)
+            topics.update(link, from: image)
+            return before.withUnsafeBytes { old in topics.all.withUnsafeBytes { $0.baseAddress != old.baseAddress } }
+        }
+        _ = try isListedAnew(after: .topic(topic))
+        #expect(try isListedAnew(after: .config(mirror.record(topic: "t"))))
+        #expect(try !isListedAnew(after: .noOp(NoOpRecord())))
+        #expect(try isListedAnew(after: .partition(partition)))
+        #expect(topics.followingPartitions.count == 1)
+        mirror.state = .promoted
+        #expect(try isListedAnew(after: .config(mirror.record(topic: "t"))))
+        #expect(topics[.promoted].map(\.topic.name) == ["t"])
+        #expect(topics[.mirroring].isEmpty && topics.followingPartitions.isEmpty)
     }
 }
 

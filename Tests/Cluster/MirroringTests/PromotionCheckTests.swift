@@ -27,6 +27,26 @@ struct PromotionCheckTests {
         #expect(self.reason(seconds: 9) { _ in }.contains("stood still"))
     }
 
+    @Test(
+        "many partitions are compared only a few times while the source stands still",
+        arguments: [(1, 21), (1000, 11), (5000, 5)])
+    func comparisons(partitionCount: Int, expected: Int) {
+        var ours = PartitionProgress(id: TopicIDPartition(topicID: .zero, partition: 0), leaderEpoch: 0)
+        ours.isVerified = true
+        let topic = MirrorStatus.Topic(
+            name: "t", id: .zero, mirror: MirrorTopic(link: "old", sourceID: .zero, followsConfigs: true, at: 0),
+            condition: .mirroring, partitions: Array(repeating: ours, count: partitionCount))
+        let ends = [Offset?](repeating: 0, count: partitionCount)
+        var check = PromotionCheck()
+        var now = Instant(nanoseconds: 0)
+        var count = 1
+        while !check.differences([topic], source: ["t": ends], now: now).isEmpty, count < 100 {
+            now = now + check.pause
+            count += 1
+        }
+        #expect(count == expected)
+    }
+
     @Test("records that only our leader has do not pass, nor does a silent source or an open transaction")
     func falseZero() {
         #expect(self.reason { $0.highWatermark = 4 }.contains("copied, but not committed here yet"))

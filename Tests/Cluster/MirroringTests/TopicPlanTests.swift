@@ -12,7 +12,7 @@ struct TopicPlanTests {
         ]
         let source = names.map { SourceTopic(name: $0, id: .zero, isInternal: $0 == "__marked", partitionCount: 1) }
         let plan = TopicPlan(
-            MirrorLink(name: "old", id: 7, file: "old"), source: source, image: MetadataImage(),
+            [], source: source, image: MetadataImage(),
             isReserved: { $0 != "__unreserved" }, isChosen: { $0 != "__unchosen" })
         #expect(plan.new.map(\.name) == ["__beat", "orders"])
         #expect(

@@ -83,13 +83,4 @@ package struct CommitRounds: Sendable {
 extension MetadataImage {
     /// Whether mirrors stage their commits. Release 0.4.0 takes no part in the rounds.
     package var stagesCommits: Bool { self.isUpgraded }
-
-    /// The partitions that hold up the commits of a link. Those of failed and promoted topics do not.
-    package func followingPartitions(of link: MirrorLink) -> [(id: TopicIDPartition, leaderEpoch: LeaderEpoch)] {
-        self.mirrorTopics(of: link.name).filter(\.mirror.isFollowing).flatMap { topic, _ in
-            topic.partitionIndexes.map {
-                (TopicIDPartition(topicID: topic.id, partition: $0), topic[$0]?.leaderEpoch ?? .unknown)
-            }
-        }
-    }
 }

@@ -68,6 +68,13 @@ package struct PromotionCheck: Sendable {
         return differences
     }
 
+    /// The pause before the next comparison, which asks both sides about all partitions.
+    package var pause: Interval {
+        let partitionCount: Int = self.ends.values.reduce(0) { $0 + $1.count }
+        let range = Interval.milliseconds(500)...Interval.milliseconds(2500)
+        return Interval.milliseconds(1).times(partitionCount, within: range)
+    }
+
     /// See `MirrorTopic.promotedEnds`.
     package func sumOfEnds(of topic: String) -> Int64 { Self.sum((self.ends[topic] ?? []).map { $0?.offset }) }
 

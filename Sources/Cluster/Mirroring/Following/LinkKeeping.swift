@@ -12,21 +12,17 @@ package struct LinkKeeping: Sendable {
     package init() {}
 
     /// An ended link still watches for producers that write to the source of a promoted topic.
-    package static func needsRound(_ link: MirrorLink, in image: MetadataImage) -> Bool {
+    package static func needsRound(_ link: MirrorLink, with topics: LinkTopics) -> Bool {
         switch link.state {
         case .active: true
         case .paused, .turning: false
-        case .ended: !image.mirrorTopics(of: link.name).isEmpty
+        case .ended: !topics.all.isEmpty
         }
     }
 
     /// The moves that end the promotions whose broker is gone.
-    package static func abandonedPromotions(of link: MirrorLink, in image: MetadataImage, time: Timestamp)
-        -> [MovedTopic]
-    {
-        let abandoned = image.mirrorTopics(of: link.name).filter {
-            $0.mirror.state == .promoting && time - $0.mirror.changedAt > Self.promotionMillisecondsMax
-        }
+    package static func abandonedPromotions(among topics: LinkTopics, time: Timestamp) -> [MovedTopic] {
+        let abandoned = topics[.promoting].filter { time - $0.mirror.changedAt > Self.promotionMillisecondsMax }
         return abandoned.map { MovedTopic($0.topic.id, .endPromotion) }
     }
 

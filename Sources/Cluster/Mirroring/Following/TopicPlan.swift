@@ -18,11 +18,11 @@ package struct SourceTopic: Equatable, Sendable {
 }
 
 /// Compares the topics of the source with ours.
-package struct TopicPlan: Equatable, Sendable {
+package struct TopicPlan: Sendable {
     /// Those to create.
     package private(set) var new: [SourceTopic] = []
-    /// Those that have a mirror which follows them.
-    package private(set) var mirrored: [SourceTopic] = []
+    /// Those that have a mirror which follows them, ordered by name.
+    package private(set) var mirrored: [(source: SourceTopic, ours: MirrorStatus.Topic)] = []
     package private(set) var omissions: [Omission] = []
     /// Mirrors whose source has another id.
     package private(set) var replaced: [TopicID: String] = [:]
@@ -30,32 +30,34 @@ package struct TopicPlan: Equatable, Sendable {
     package private(set) var absent: [TopicID: String] = [:]
 
     /// - Parameters:
+    ///   - ours: all topics of the link in `image`, ordered by name.
     ///   - isReserved: whether the link may copy a name although it begins with `__`.
     ///   - isChosen: whether the link's patterns select a name.
     package init(
-        _ link: MirrorLink, source: [SourceTopic], image: MetadataImage, isReserved: (String) -> Bool = { _ in false },
-        isChosen: (String) -> Bool
+        _ ours: [MirrorStatus.Topic], source: [SourceTopic], image: MetadataImage,
+        isReserved: (String) -> Bool = { _ in false }, isChosen: (String) -> Bool
     ) {
-        var unseen = Dictionary(image.mirrorTopics(of: link.name).map { ($0.topic.name, $0) }) { $1 }
-        for topic in source.sorted(by: { $0.name < $1.name }) {
-            if let (ours, mirror) = unseen.removeValue(forKey: topic.name) {
-                if mirror.isFollowing { self.compare(topic, with: ours, mirror) }
-            } else if isChosen(topic.name) {
-                self.consider(topic, image, isReserved: isReserved(topic.name))
-            }
+        var others = Dictionary(zip(source.map(\.name), source)) { $1 }
+        for topic in ours {
+            let original = others.removeValue(forKey: topic.name)
+            if topic.mirror.isFollowing { self.compare(original, with: topic) }
         }
-        for (ours, mirror) in unseen.values where mirror.isFollowing {
-            self.absent[ours.id] = "the source has deleted the topic, or its user may no longer describe it"
+        for topic in others.values.filter({ isChosen($0.name) }).sorted(by: { $0.name < $1.name }) {
+            self.consider(topic, image, isReserved: isReserved(topic.name))
         }
     }
 
-    private mutating func compare(_ topic: SourceTopic, with ours: TopicImage, _ mirror: MirrorTopic) {
-        if !mirror.mayBeCopy(of: topic.id) {
+    private mutating func compare(_ topic: SourceTopic?, with ours: MirrorStatus.Topic) {
+        guard let topic else {
+            self.absent[ours.id] = "the source has deleted the topic, or its user may no longer describe it"
+            return
+        }
+        if !ours.mirror.mayBeCopy(of: topic.id) {
             self.replaced[ours.id] = Self.createdAgain
         } else if topic.partitionCount < ours.partitions.count {
             self.absent[ours.id] = "the source has only \(topic.partitionCount) partitions; it was created again"
         } else {
-            self.mirrored.append(topic)
+            self.mirrored.append((topic, ours))
         }
     }
 

@@ -25,9 +25,8 @@ extension LinkCopy {
             for name in Array(self.partitions.keys) { self.partitions[name]?.roundEnd = nil }
         }
         if !request.releases.isEmpty { self.commits.releases = request.releases }
-        guard self.commits.stagedBytes > 0 else { return }
         let released = Dictionary(request.releases.map { ($0.id, $0.lastOffset) }, uniquingKeysWith: max)
-        for name in self.partitions.filter({ !$0.value.stage.isEmpty }).keys.sorted() {
+        for name in self.stagedNames {
             if let id = self.partitions[name]?.id.partition, let offset = released[id] {
                 self.partitions[name]?.stage.release(through: offset)
             }
@@ -52,6 +51,11 @@ extension LinkCopy {
 
     private func ignores(_ request: CommitRequest, now: Instant) -> Bool {
         request.purpose == .rounds && now < self.commits.frozenUntil
+    }
+
+    /// The partitions that have staged batches, in ascending order.
+    var stagedNames: [TopicPartition] {
+        self.commits.stagedBytes > 0 ? self.partitions.filter { !$0.value.stage.isEmpty }.keys.sorted() : []
     }
 
     func stagedBytes(of name: TopicPartition) -> Int { self.partitions[name]?.stage.byteCount ?? 0 }

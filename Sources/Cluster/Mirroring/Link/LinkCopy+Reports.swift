@@ -9,26 +9,49 @@ extension LinkCopy {
         /// Why the failures of partitions cannot be recorded.
         var verdictProblem: MirrorProblem?
         var rates = CopyRates()
+        var reportedAt: Instant?
         var isConfirming = false
         var isStoringGaps = false
     }
 
-    /// Notes what our logs have committed, and repeats refused appends. Perform its effects before `report`.
-    package mutating func settle(_ view: some CopyView) {
-        for name in self.partitions.keys.sorted() {
-            self.settle(name, view)
-            if self.commits.stagedBytes > 0 { self.drain(name, view) }
-        }
+    /// What one visit of each partition has found, in no order.
+    struct Sample {
+        var progress: [PartitionProgress] = []
+        var starts: [(id: CopyID, offset: Offset)] = []
+        var verdicts: [CopyVerdict] = []
+        var withGaps: [TopicPartition] = []
+        var leaders: [(name: TopicPartition, node: NodeID?)] = []
+        var stagedBytes = 0
     }
 
-    /// The state of the partitions that serve as leaders.
-    package func report(_ view: some CopyView) -> MirrorReport {
-        var report = MirrorReport()
-        let time = view.time
-        for partition in self.partitions.values {
-            if let log = view.log(of: partition.id) { report.partitions.append(partition.progress(log, time: time)) }
+    /// Whether the driver must call `report` although no broker has asked for it. The longest pause exceeds that between two
+    /// rounds, so a large link makes only their reports.
+    package func isReportDue(now: Instant) -> Bool {
+        let pause = Interval.milliseconds(5).times(self.partitions.count, within: Interval.zero...Interval.seconds(7))
+        return self.reporting.reportedAt.map { now - $0 >= pause } ?? true
+    }
+
+    /// Repeats refused appends. Perform its effects before `report`.
+    package mutating func drain(_ view: some CopyView) {
+        for name in self.stagedNames { self.drain(name, view) }
+    }
+
+    /// The state of the partitions that serve as leaders. It also notes what our logs have committed, samples the rates, and
+    /// has gaps and failures recorded.
+    package mutating func report(_ view: some CopyView) -> MirrorReport {
+        let sample = self.takeSample(view)
+        self.checkInvariants(sample)
+        for start in sample.starts.sorted(by: { $0.id.name < $1.id.name }) {
+            self.effects.append(.followStart(start.offset, of: start.id))
         }
-        report.partitions.sort { $0.id < $1.id }
+        self.storeGaps(of: sample.withGaps)
+        self.confirm(sample.verdicts)
+        self.reporting.reportedAt = view.now
+        let lag = MirrorLag(sample.progress).lastKnownRecords
+        self.reporting.rates.sample(bytes: self.copied.bytes, lag: lag, now: view.now)
+
+        var report = MirrorReport()
+        report.partitions = sample.progress.sorted { $0.id < $1.id }
         report.problem = self.reporting.sourceProblem ?? self.reporting.verdictProblem
         if let first = self.reporting.sourceProblem, let second = self.reporting.verdictProblem {
             report.problem = MirrorProblem("\(first); \(second)", isRefusal: first.isRefusal)
@@ -38,17 +61,24 @@ extension LinkCopy {
         return report
     }
 
-    /// Samples the rates, and has gaps and failures recorded. Call it every second.
-    package mutating func account(_ report: MirrorReport, now: Instant) {
-        self.checkInvariants()
-        let lag = MirrorLag(report.partitions).lastKnownRecords
-        self.reporting.rates.sample(bytes: self.copied.bytes, lag: lag, now: now)
-        self.storeGaps()
-        let verdicts = self.partitions.values.compactMap(\.verdict).sorted { $0.id.partition < $1.id.partition }
+    /// Visits the partitions in place, because a lookup or a copy of each would take most of the time.
+    private mutating func takeSample(_ view: some CopyView) -> Sample {
+        var sample = Sample()
+        let confirmations = self.lines.compactMapValues(\.answeredAt)
+        let time = view.time
+        var index = self.partitions.startIndex
+        while index != self.partitions.endIndex {
+            self.partitions.values[index].add(to: &sample, confirmations: confirmations, time: time, view)
+            self.partitions.formIndex(after: &index)
+        }
+        return sample
+    }
+
+    private mutating func confirm(_ verdicts: [CopyVerdict]) {
         if verdicts.isEmpty { self.reporting.verdictProblem = nil }
         guard !verdicts.isEmpty, !self.reporting.isConfirming else { return }
         self.reporting.isConfirming = true
-        self.effects.append(.confirm(verdicts))
+        self.effects.append(.confirm(verdicts.sorted { $0.id.partition < $1.id.partition }))
     }
 
     /// Takes the verdicts that the source has refuted. Their copies begin again.
@@ -79,12 +109,14 @@ extension LinkCopy {
         self.reporting.sourceProblem = problem
     }
 
-    mutating func storeGaps() {
+    /// Sends the gaps of these partitions, and all unknown schemas, unless the metadata shows them.
+    mutating func storeGaps(of names: [TopicPartition]) {
         guard !self.reporting.isStoringGaps else { return }
         var unstored: [TopicID: CopyGaps] = [:]
-        let affected = self.partitions.filter { $0.value.hasGaps || self.schemas.unknown[$0.key] != nil }
-        for (name, partition) in affected.sorted(by: { $0.key < $1.key }) {
-            guard let gaps = partition.unstoredGaps(unknownSchema: self.schemas.unknown[name]) else { continue }
+        for name in Set(names).union(self.schemas.unknown.keys).sorted() {
+            guard let partition = self.partitions[name],
+                let gaps = partition.unstoredGaps(unknownSchema: self.schemas.unknown[name])
+            else { continue }
             let topic = partition.id.partition.topicID
             unstored[topic] = (unstored[topic] ?? CopyGaps()).merging(gaps)
         }
@@ -92,5 +124,23 @@ extension LinkCopy {
         let changes = unstored.sorted { $0.key < $1.key }.map { MirrorChange.note($0.value, topic: $0.key) }
         self.reporting.isStoringGaps = true
         self.effects.append(.storeGaps(changes))
+    }
+}
+
+extension CopiedPartition {
+    /// - Parameter confirmations: the times of the last responses of the source's brokers.
+    fileprivate mutating func add(
+        to sample: inout LinkCopy.Sample, confirmations: [NodeID: Timestamp], time: Timestamp, _ view: some CopyView
+    ) {
+        let leader: NodeID? = self.route?.leader
+        sample.leaders.append((self.id.name, leader))
+        sample.stagedBytes += self.stage.byteCount
+        if self.hasGaps { sample.withGaps.append(self.id.name) }
+        if let verdict = self.verdict { sample.verdicts.append(verdict) }
+        guard let log = view.log(of: self.id) else { return }
+        if let start = self.settle(log, confirmedAt: leader.flatMap { confirmations[$0] }) {
+            sample.starts.append((self.id, start))
+        }
+        sample.progress.append(self.progress(log, time: time))
     }
 }

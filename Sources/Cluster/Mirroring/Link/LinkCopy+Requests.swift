@@ -21,6 +21,8 @@ extension LinkCopy {
 
     /// How long a broker may hold a fetch without records.
     package static let waitMax = Interval.milliseconds(500)
+    /// The same for an idle session with many partitions. The source reads them all for each fetch.
+    package static let idleWaitMax = Interval.seconds(2)
     /// The same while a partition is about to join the session.
     private static let waitMin = Interval.milliseconds(10)
     /// The same during rounds of commits, each of which needs a new response.
@@ -51,8 +53,11 @@ extension LinkCopy {
     private mutating func send(to node: NodeID, wait: Interval, _ view: some CopyView) {
         let partitions = self.partitions
         let throttle = self.link.throttle
+        // A long fetch would delay the partitions that join, and the first round of commits after a pause.
+        let mayIdle = wait == Self.waitMax && self.lookup.inFlight == nil && self.commits.releases.isEmpty
         guard let id = self.lines[node]?.id,
-            let request = self.lines[node]?.nextRequest(partitions, wait: wait, throttle: throttle, view)
+            let request = self.lines[node]?.nextRequest(
+                partitions, wait: wait, mayIdle: mayIdle, throttle: throttle, view)
         else { return }
         self.effects.append(.send(request, on: id, timeout: Self.responseTimeout))
     }

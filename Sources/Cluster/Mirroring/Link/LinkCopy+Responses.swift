@@ -20,7 +20,7 @@ extension LinkCopy {
         case (.starts(let asked), .starts(let starts)):
             for (id, phase) in asked { self.located(id, askedIn: phase, start: starts[id.name], from: node, view) }
             // The report goes out at once, because the source may delete more while the copy waits.
-            self.storeGaps()
+            self.storeGaps(of: asked.map { $0.0.name })
         case (.retentions, .retentions(let retentions)):
             self.appendHeld(retentions: retentions, from: node, view)
         case (.fetch, _), (.starts, _), (.retentions, _):
@@ -168,7 +168,7 @@ extension LinkCopy {
     /// An import has ended, and `ours` is our registry after it. Advances the machine.
     package mutating func schemasCopied(_ outcomes: SchemaOutcomes, ours: Registry, _ view: some CopyView) {
         self.schemas.endImport(outcomes, ours: ours, now: view.now, effects: &self.effects)
-        self.storeGaps()
+        self.storeGaps(of: [])
         self.advance(view)
     }
 }

@@ -135,17 +135,17 @@ package struct LinkCopy {
         return self.lastNumber
     }
 
-    func checkInvariants() {
-        for (name, partition) in self.partitions {
-            if let route = partition.route {
-                precondition(self.lines[route.leader]?.names.contains(name) == true, "a route has no line")
+    func checkInvariants(_ sample: Sample) {
+        let routed = self.lines.mapValues(\.names)
+        for (name, leader) in sample.leaders {
+            if let leader {
+                precondition(routed[leader]?.contains(name) == true, "a route has no line")
             } else {
                 precondition(self.lookup.names.contains(name), "a partition without a route is not looked up")
                 precondition(self.waiting[name] == nil, "a partition without a route waits to be fetched")
             }
         }
-        let stagedBytes = self.partitions.values.reduce(0) { $0 + $1.stage.byteCount }
-        precondition(stagedBytes == self.commits.stagedBytes, "the size of the stages is miscounted")
+        precondition(sample.stagedBytes == self.commits.stagedBytes, "the size of the stages is miscounted")
         for line in self.lines.values { line.checkInvariants() }
     }
 }

@@ -90,35 +90,42 @@ package struct MirrorStatus: Sendable {
     /// Begins the name of an omission that is about the schemas of a topic.
     private static let topicPrefix = "of topic "
 
-    package init(_ link: MirrorLink, image: MetadataImage, reports: [NodeID: MirrorReport]) {
-        var reported: [TopicIDPartition: PartitionProgress] = [:]
-        for partition in reports.values.flatMap(\.partitions)
-        where image.partition(partition.id)?.leaderEpoch == partition.leaderEpoch {
-            reported[partition.id] = partition
-        }
+    /// The state without any report, in which all lags are unknown.
+    package init(_ link: MirrorLink, image: MetadataImage) {
+        var known = LinkTopics()
+        known.update(link, from: image)
+        self.init(link, topics: known, reports: [:])
+    }
+
+    package init(_ link: MirrorLink, topics known: LinkTopics, reports: [NodeID: MirrorReport]) {
+        let all: [PartitionProgress] = reports.values.flatMap(\.partitions)
+        let reported = Dictionary(zip(all.map(\.id), all)) { $0.leaderEpoch > $1.leaderEpoch ? $0 : $1 }
         self.link = link
-        self.topics = image.mirrorTopics(of: link.name).map { topic, mirror in
-            let partitions = topic.partitionIndexes.map { reported[TopicIDPartition(topicID: topic.id, partition: $0)] }
+        self.topics = known.all.map { topic, mirror in
+            let partitions = topic.partitionIndexes.map { index -> PartitionProgress? in
+                let progress = reported[TopicIDPartition(topicID: topic.id, partition: index)]
+                return progress?.leaderEpoch == topic[index]?.leaderEpoch ? progress : nil
+            }
             return Topic(
                 name: topic.name, id: topic.id, mirror: mirror, condition: Condition(mirror.state, link),
                 partitions: partitions)
         }
         let urgent = [Condition.failed, .promoting, .turning].first(where: Set(self.topics.map(\.condition)).contains)
         self.condition = link.state == .ended ? .promoted : urgent ?? Condition(.mirroring, link)
-        self.lag = MirrorLag(self.topics.filter { $0.mirror.state != .promoted }.flatMap(\.partitions))
+        self.lag = MirrorLag(self.topics.flatMap { $0.mirror.state == .promoted ? [] : $0.partitions })
         let ordered = reports.sorted { $0.key < $1.key }.map(\.value)
         self.bytesPerSecond = link.state == .active ? ordered.reduce(0) { $0.addingClamped($1.bytesPerSecond) } : 0
         let times = ordered.map(\.timeLeft)
         self.timeLeft = self.lag.records == nil || times.contains(nil) ? nil : times.compactMap(\.self).max()
         self.round = ordered.lazy.compactMap(\.round).first
         var problems = ordered.compactMap(\.problem) + [self.round?.problem].compactMap(\.self)
-        if link.state != .ended, let broker = MirrorFeature.lacking(in: image).first {
+        if link.state != .ended, let broker = MirrorFeature.lacking(in: known.image).first {
             problems.insert(MirrorProblem("broker \(broker) runs without apus.mirror.credentials.dir"), at: 0)
         }
         if self.round?.lateTopics.isEmpty == false {
             problems.append(MirrorProblem("a producer still writes to the source"))
         }
-        if case let count = self.topics.count(where: { $0.mirror.state == .failed }), count > 0 {
+        if case let count = known[.failed].count, count > 0 {
             let remedy = "delete one here to copy it anew, or keep it with 'apus mirror failover --topics'"
             problems.insert(
                 MirrorProblem("\(count == 1 ? "a topic has" : "\(count) topics have") failed; \(remedy)"), at: 0)

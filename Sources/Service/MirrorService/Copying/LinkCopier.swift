@@ -43,6 +43,7 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
 
     var link: MirrorLink { self.machine.link }
     var copied: (bytes: Int64, records: Int64) { self.machine.copied }
+    var isReportDue: Bool { self.machine.isReportDue(now: self.now) }
     private var loop: EventLoop { self.services.runtime.loop }
 
     // MARK: - The machine's view
@@ -95,11 +96,9 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
     }
 
     func report() -> MirrorReport {
-        self.input { $0.settle(self) }
-        return self.machine.report(self)
+        self.input { $0.drain(self) }
+        return self.input { $0.report(self) }
     }
-
-    func account(_ report: MirrorReport) { self.input { $0.account(report, now: self.now) } }
 
     func clusterChanged() { self.advance() }
 

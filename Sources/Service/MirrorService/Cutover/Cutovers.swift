@@ -41,8 +41,8 @@ package final class Cutovers: Sendable {
     ///
     /// - Parameter patterns: nil for all.
     package static func topics(_ patterns: [String]?, in status: MirrorStatus) -> [MirrorStatus.Topic] {
-        let isChosen = LinkRound.matcher(patterns ?? [".*"])
-        return status.topics.filter { $0.mirror.state != .promoted && isChosen($0.name) }
+        let isChosen = LinkRound.matcher(patterns ?? [])
+        return status.topics.filter { $0.mirror.state != .promoted && (patterns == nil || isChosen($0.name)) }
     }
 
     /// What a failover of these topics leaves behind, apart from their lag. If the source still answers, offsets and schemas are

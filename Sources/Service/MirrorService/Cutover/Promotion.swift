@@ -50,7 +50,6 @@ package final class Promotion: Sendable {
         var needsRequest = false
     }
 
-    private static let lookPause = Interval.milliseconds(500)
     static let renewal = Interval.milliseconds(LinkKeeping.promotionMillisecondsMax / 3)
     /// It gives up after this time without a request.
     static let attentionSpan = Interval.seconds(10)
@@ -88,7 +87,7 @@ package final class Promotion: Sendable {
         }
         if !differences.isEmpty {
             let topics = Cutovers.topics(
-                self.request.topics, in: MirrorStatus(self.link, image: self.mirrors.image, reports: [:]))
+                self.request.topics, in: MirrorStatus(self.link, image: self.mirrors.image))
             do {
                 _ = try await self.mirrors.move(topics.map { MovedTopic($0.id, .endPromotion) }, of: self.link)
                 await self.mirrors.wait {
@@ -104,11 +103,13 @@ package final class Promotion: Sendable {
     /// Returns why it has not promoted.
     private func promote(_ clients: LinkClients) async throws -> [Difference] {
         var check = PromotionCheck()
+        var known = LinkTopics()
         let deadline = self.mirrors.now + self.request.patience + PromotionCheck.stillness
         // The ends at which the records were compared, and everything else was copied. They must still hold afterwards.
         var (verified, copied): ([String: Int64]?, [String: Int64]?)
         while true {
-            let topics = Cutovers.topics(self.request.topics, in: await self.mirrors.status(of: self.link))
+            let status = await self.mirrors.status(of: self.link, updating: &known)
+            let topics = Cutovers.topics(self.request.topics, in: status)
             let failed = topics.compactMap(\.failure)
             guard failed.isEmpty else { return failed }
             try await self.hold(topics)
@@ -129,7 +130,7 @@ package final class Promotion: Sendable {
                     return [Difference(nil, nil, "the command of the promotion has ended")]
                 }
             } else {
-                guard self.mirrors.now < deadline, self.isWanted, await self.mirrors.pause(for: Self.lookPause) else {
+                guard self.mirrors.now < deadline, self.isWanted, await self.mirrors.pause(for: check.pause) else {
                     return differences
                 }
             }

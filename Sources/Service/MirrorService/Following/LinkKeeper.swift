@@ -55,7 +55,8 @@ final class LinkKeeper: Sendable {
         await self.mirrors.wait { self.link != nil }
         repeat {
             guard let link = self.link else { continue }
-            await self.endAbandonedPromotions(of: link)
+            memory.topics.update(link, from: self.mirrors.image)
+            await self.endAbandonedPromotions(of: link, among: memory.topics)
             let round = await self.round(of: link, &memory)
             for topic in round?.createdTopics ?? [] {
                 self.log.info("created a mirror topic", ["mirror": LogValue(link.name), "topic": LogValue(topic)])
@@ -69,11 +70,13 @@ final class LinkKeeper: Sendable {
         // No keeper makes a thousand rounds in a millisecond.
         var rounds = CommitRounds(link: self.id, firstRound: self.mirrors.time.rawValue * 1000)
         var pause = CommitRounds.idlePause
+        var topics = LinkTopics()
         while await self.mirrors.pause(for: pause), !self.isStopped {
             let isActive = self.link?.state == .active && self.mirrors.image.stagesCommits
             let stages = isActive ? await self.mirrors.send(rounds.request).flatMap(\.stages) : []
             let image = self.mirrors.image
-            let partitions = stages.isEmpty ? [] : self.link.map(image.followingPartitions) ?? []
+            if !stages.isEmpty, let link = self.link { topics.update(link, from: image) }
+            let partitions = stages.isEmpty ? [] : topics.followingPartitions
             pause = rounds.received(stages, partitions: partitions, now: self.mirrors.now)
             let obstacle = rounds.obstacle(now: self.mirrors.now).flatMap { id, reason in
                 image.topic(id: id.topicID).map { Omission(.topic, $0.name, reason) }
@@ -84,7 +87,7 @@ final class LinkKeeper: Sendable {
 
     /// Nil if the link needs no round, and after `stop`.
     private func round(of link: MirrorLink, _ memory: inout LinkRound.Memory) async -> RoundReport? {
-        guard LinkKeeping.needsRound(link, in: self.mirrors.image) else {
+        guard LinkKeeping.needsRound(link, with: memory.topics) else {
             self.closeClients()
             return nil
         }
@@ -119,8 +122,8 @@ final class LinkKeeper: Sendable {
         }
     }
 
-    private func endAbandonedPromotions(of link: MirrorLink) async {
-        let moves = LinkKeeping.abandonedPromotions(of: link, in: self.mirrors.image, time: self.mirrors.time)
+    private func endAbandonedPromotions(of link: MirrorLink, among topics: LinkTopics) async {
+        let moves = LinkKeeping.abandonedPromotions(among: topics, time: self.mirrors.time)
         do {
             _ = try await self.mirrors.move(moves, of: link)
         } catch {

@@ -318,9 +318,12 @@ private struct GroupCopier: Sendable {
             ours = try await self.clients.ours.offsets(of: group.id, isShareGroup: true)
         }
         let image = self.mirrors.image
-        let ends: [TopicPartition: Offset] = self.ends.filter { name, _ in
-            guard source[name] != nil, let mirror = image.mirrorTopic(named: name.topic) else { return false }
-            return self.states.contains(mirror.state)
+        var ends: [TopicPartition: Offset] = [:]
+        for name in source.keys {
+            guard let mirror = image.mirrorTopic(named: name.topic), self.states.contains(mirror.state) else {
+                continue
+            }
+            ends[name] = self.ends[name]
         }
         let copy = GroupCopy(source: source, ours: ours.mapValues { GroupPosition($0) }, ends: ends)
         let starts: [TopicPartition: Offset] = copy.commits.mapValues(\.offset)

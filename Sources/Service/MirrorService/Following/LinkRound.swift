@@ -9,8 +9,9 @@ import Schemas
 struct LinkRound {
     /// What a broker keeps between its rounds.
     struct Memory: Sendable {
+        var topics = LinkTopics()
         var absences = Absences()
-        /// The last topic whose configs were compared, and the configs that each has left out.
+        /// The last topic whose configs were compared, and the omissions of the topics that have any.
         var configured = ""
         var omittedConfigs: [String: [Omission]] = [:]
         var schemas = SchemaCopy()
@@ -59,7 +60,7 @@ struct LinkRound {
             let source = try await self.clients.describeSource(nil, of: self.link)
             try await self.findLateWrites(source)
             guard self.link.state == .active else { return }
-            let status = await self.mirrors.status(of: self.link)
+            let status = await self.mirrors.status(of: self.link, updating: &self.memory.topics)
             if self.kind != .parting { try await self.copyTopics(source, status) }
             try await self.copyGroups(source, status)
             if self.link.copiesACLs { try await self.copyACLs(source) }
@@ -87,13 +88,14 @@ struct LinkRound {
     // MARK: - Topics
 
     private mutating func copyTopics(_ source: ClientMetadata, _ status: MirrorStatus) async throws {
-        let image = self.mirrors.image
+        let image = self.memory.topics.image
         let plan = TopicPlan(
-            self.link, source: source.sourceTopics, image: image, isReserved: Self.matcher(self.link.reservedTopics),
+            status.topics, source: source.sourceTopics, image: image,
+            isReserved: Self.matcher(self.link.reservedTopics),
             isChosen: self.isChosen)
         self.report.omissions += plan.omissions
-        for topic in status.topics where self.kind == .whole && topic.mirror.state == .failed {
-            let reason = "it has failed: \(topic.mirror.reason ?? "")"
+        for (topic, mirror) in self.memory.topics[.failed] where self.kind == .whole {
+            let reason = "it has failed: \(mirror.reason ?? "")"
             self.report.omissions.append(Omission(.topic, topic.name, reason, isFault: true))
         }
         let unreadable = Set(try await self.clients.source.unreadable(among: plan.new.map(\.name)))
@@ -101,8 +103,9 @@ struct LinkRound {
             Omission(.topic, $0, "the source's user lacks Read on it", isFault: true)
         }
         let new = plan.new.filter { !unreadable.contains($0.name) }
-        let configs = try await self.configs(of: new.map(\.name) + self.nextToConfigure(plan.mirrored.map(\.name)))
-        let kept = Set((new + plan.mirrored).map(\.name))
+        let mirrored = plan.mirrored.map(\.source.name)
+        let configs = try await self.configs(of: new.map(\.name) + self.nextToConfigure(mirrored))
+        let kept = Set(self.memory.omittedConfigs.isEmpty ? [] : new.map(\.name) + mirrored)
         self.memory.omittedConfigs = self.memory.omittedConfigs.filter { kept.contains($0.key) }
         self.report.omissions += self.memory.omittedConfigs.values.joined()
         // A topic that was created without its configs would lose records at its promotion.
@@ -112,21 +115,19 @@ struct LinkRound {
         self.newTopics = configured.filter { startedNames.contains($0.name) }
         guard self.kind != .dryRun else { return }
 
-        let ours = Dictionary(status.topics.map { ($0.name, $0) }) { $1 }
         let needed = try await self.withoutInherited(configs ?? [:], in: image)
-        let changed = plan.mirrored.compactMap { topic in
-            ours[topic.name].flatMap {
-                FollowedTopic(changing: $0, to: topic, configs: needed[topic.name], image: image)
-            }
+        let changed = plan.mirrored.compactMap { topic, ours in
+            FollowedTopic(changing: ours, to: topic, configs: needed[topic.name], image: image)
         }
         let followed = await self.addingSeenStarts(to: started + changed, source, image: image)
         try await self.follow(followed)
         try await self.noteStarted()
-        try await self.fail(self.memory.absences.failures(in: plan, now: self.mirrors.now), in: image)
+        try await self.fail(self.memory.absences.failures(in: plan, now: self.mirrors.now), among: status.topics)
     }
 
-    private mutating func fail(_ failures: [MovedTopic], in image: MetadataImage) async throws(MirrorRefusal) {
+    private mutating func fail(_ failures: [MovedTopic], among ours: [MirrorStatus.Topic]) async throws(MirrorRefusal) {
         guard !failures.isEmpty else { return }
+        let image = self.memory.topics.image
         let names = failures.compactMap { image.topic(id: $0.id)?.name }
         let views: [ClientMetadata]
         do {
@@ -135,7 +136,7 @@ struct LinkRound {
             let reason = "it seems to be deleted at the source, but \(error)"
             return self.report.omissions += names.map { Omission(.topic, $0, reason, isFault: true) }
         }
-        let plans = views.map { TopicPlan(self.link, source: $0.sourceTopics, image: image, isChosen: { _ in false }) }
+        let plans = views.map { TopicPlan(ours, source: $0.sourceTopics, image: image, isChosen: { _ in false }) }
         let certain = failures.filter { topic in
             plans.allSatisfy { $0.absent[topic.id] ?? $0.replaced[topic.id] != nil }
         }
@@ -176,10 +177,11 @@ struct LinkRound {
             switch outcome.result {
             case .success(let settings):
                 let values = Dictionary(settings.compactMap { one in one.value.map { (one.name, $0) } }) { $1 }
-                copies[name] = ConfigCopy(
+                let copy = ConfigCopy(
                     of: name, values: values, own: Set(settings.filter(\.isOwn).map(\.name)),
                     safeguards: FollowedConfigs.safeguards(of: self.link))
-                self.memory.omittedConfigs[name] = copies[name]?.omissions
+                copies[name] = copy
+                self.memory.omittedConfigs[name] = copy.omissions.isEmpty ? nil : copy.omissions
             case .failure(let error):
                 let isDenied = error.code == .refused(.topicAuthorizationFailed)
                 let reason = isDenied ? "the source's user lacks DescribeConfigs on it" : "the source refuses \(error)"
@@ -236,8 +238,9 @@ struct LinkRound {
     }
 
     private mutating func findUpstreamLag(_ status: MirrorStatus) async throws {
-        let copied = Set(status.topics.filter(\.mirror.isFollowing).map(\.name) + self.newTopics.map(\.name))
         let topics = try await self.clients.source.upstreamTopics(waitSeconds: self.promoted == nil ? 0 : 6)
+        guard !topics.isEmpty else { return }
+        let copied = Set(status.topics.filter(\.mirror.isFollowing).map(\.name) + self.newTopics.map(\.name))
         for topic in topics where copied.contains(topic.name) {
             if let omission = topic.omission(isLast: self.promoted != nil) { self.report.omissions.append(omission) }
         }
@@ -275,11 +278,13 @@ struct LinkRound {
     }
 
     private mutating func findLateWrites(_ source: ClientMetadata) async throws {
-        let promoted = self.mirrors.image.mirrorTopics(of: self.link.name).filter { topic, mirror in
-            mirror.state == .promoted && source.topics[topic.name].map { mirror.mayBeCopy(of: $0.id) } == true
+        self.memory.topics.update(self.link, from: self.mirrors.image)
+        let all = self.memory.topics[.promoted]
+        let promoted = all.filter { topic, mirror in
+            source.topics[topic.name].map { mirror.mayBeCopy(of: $0.id) } == true
         }
         let ends = await self.clients.source.offsets(.end, of: promoted.compactMap { source.topics[$0.topic.name] })
-        self.memory.lateWrites.keep(Set(self.mirrors.image.mirrorTopics(of: self.link.name).map(\.topic.id)))
+        self.memory.lateWrites.keep(Set(all.map(\.topic.id)))
         var late: [TopicImage] = []
         for (topic, mirror) in promoted where self.memory.lateWrites.isLate(topic, mirror, ends: ends[topic.name] ?? [])
         {

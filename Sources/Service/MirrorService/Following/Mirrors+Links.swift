@@ -84,7 +84,7 @@ extension Mirrors {
     /// Makes a round now.
     package func synchronize(_ link: MirrorLink) async throws -> RoundReport {
         // A partition that has just got its leader is compared with the source within moments.
-        let deadline = self.now + .seconds(2)
+        let deadline = self.now + LinkCopy.idleWaitMax + .seconds(1)
         await self.wait {
             let partitions = await self.status(of: link).topics.filter(\.mirror.isFollowing).flatMap(\.partitions)
             return self.now >= deadline || partitions.allSatisfy { $0?.isVerified == true }

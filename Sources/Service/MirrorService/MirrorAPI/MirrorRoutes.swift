@@ -330,9 +330,9 @@ package final class MirrorRoutes: Sendable {
 
     /// A pattern that matches nothing is a mistake, unless an earlier request has promoted its topics.
     private static func requireMatch(_ patterns: [String]?, of link: MirrorLink, _ call: Call) throws(APIError) {
+        guard let patterns else { return }
         let names = call.node.image.mirrorTopics(of: link.name).map(\.topic.name)
-        for pattern in patterns ?? []
-        where RegularExpression(pattern).map({ names.contains(where: $0.matches) }) != true {
+        for pattern in patterns where RegularExpression(pattern).map({ names.contains(where: $0.matches) }) != true {
             throw .notFound("no topic of mirror '\(link.name)' matches '\(pattern.excerpt)'", field: "topics")
         }
     }

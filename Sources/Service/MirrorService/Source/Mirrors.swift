@@ -46,14 +46,16 @@ package struct Mirrors: Sendable {
         }
     }
 
-    /// Waits until `condition` holds, for `timeout` at most. Returns whether it does.
+    /// Waits until `condition` holds, for `timeout` at most. Returns whether it does. A slow condition is checked less often.
     @discardableResult
     func wait(until condition: () async -> Bool) async -> Bool {
         let deadline = self.now + Self.timeout
-        while !(await condition()) {
-            guard self.now < deadline, await self.pause(for: .milliseconds(20)) else { return false }
+        while true {
+            let began = self.now
+            if await condition() { return true }
+            let pause = Interval.milliseconds(min(max(2 * (self.now - began).milliseconds, 20), 500))
+            guard self.now < deadline, await self.pause(for: pause) else { return false }
         }
-        return true
     }
 
     /// The result of `work`; nil if it fails or takes longer than `limit`. It then goes on unwatched.
@@ -132,8 +134,14 @@ package struct Mirrors: Sendable {
     // MARK: - Reports
 
     package func status(of link: MirrorLink) async -> MirrorStatus {
+        var topics = LinkTopics()
+        return await self.status(of: link, updating: &topics)
+    }
+
+    func status(of link: MirrorLink, updating topics: inout LinkTopics) async -> MirrorStatus {
         let reports = await self.reports(of: link)
-        return MirrorStatus(link, image: self.image, reports: reports)
+        topics.update(link, from: self.image)
+        return MirrorStatus(link, topics: topics, reports: reports)
     }
 
     /// Those of the brokers that are not fenced and that answer.
