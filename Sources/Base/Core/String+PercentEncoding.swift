@@ -68,7 +68,7 @@ extension String {
 extension UInt8 {
     /// The value of an ASCII digit in base 16.
     @inlinable
-    var hexadecimalValue: UInt8? {
+    package var hexadecimalValue: UInt8? {
         self &- 0x30 < 10 ? self - 0x30 : (self | 0x20) &- 0x61 < 6 ? (self | 0x20) - 0x57 : nil
     }
 }

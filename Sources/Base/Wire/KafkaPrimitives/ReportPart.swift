@@ -44,9 +44,9 @@ package protocol ConfigPart: ReportPart {}
 extension ConfigPart {
     /// Decodes the value of a config in the metadata. Nil if a later release has written it.
     package init?(hexadecimal text: String) {
-        let digits = text.utf8.compactMap { Character(Unicode.Scalar($0)).hexDigitValue }
+        let digits = text.utf8.compactMap { $0.hexadecimalValue }
         guard digits.count == text.utf8.count else { return nil }
-        let bytes = stride(from: 1, to: digits.count, by: 2).map { UInt8(digits[$0 - 1] << 4 | digits[$0]) }
+        let bytes = stride(from: 1, to: digits.count, by: 2).map { digits[$0 - 1] << 4 | digits[$0] }
         do {
             try self.init(payload: ByteSlice(bytes))
         } catch {

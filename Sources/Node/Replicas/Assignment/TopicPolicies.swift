@@ -12,12 +12,14 @@ final class TopicPolicies: Sendable {
     private let producerTally: ProducerTally
     /// The last result, with all that it came from. The partitions of a topic are usually opened one after the other, and many
     /// topics have the same configs.
-    private let last = Mutex<(inputs: Inputs, policy: TopicPolicy)?>(nil)
+    let last = Mutex<(inputs: Inputs, policy: TopicPolicy)?>(nil)
     private let defaultRetention = Mutex<TopicRetention?>(nil)
 
-    private struct Inputs: Equatable {
+    struct Inputs: Equatable {
         /// Those of the topic, of this broker and of all brokers.
         let configs: [[String: String]]
+        let writers: TopicWriters
+        let isTurning: Bool
         let isUpgraded: Bool
         let isInternal: Bool
         let defaultRetention: TopicRetention?
@@ -37,10 +39,14 @@ final class TopicPolicies: Sendable {
     }
 
     func policy(of topic: String, _ image: MetadataImage) -> TopicPolicy {
-        let configs = [.topic(topic), .broker(self.configuration.nodeID), .defaultBroker].map(image.configuration(of:))
+        var configs = [.topic(topic), .broker(self.configuration.nodeID), .defaultBroker].map(image.configuration(of:))
+        // Each mirror topic has another value here, but its policy depends only on `writers` and `isTurning`.
+        configs[0][MirrorTopic.key] = nil
         let id = image.topicIDs[topic]
         let inputs = Inputs(
-            configs: configs, isUpgraded: image.isUpgraded, isInternal: InternalTopic.isInternal(topic),
+            configs: configs, writers: image.writers(ofTopic: topic),
+            isTurning: image.mirrorTopic(named: topic)?.isTurning == true,
+            isUpgraded: image.isUpgraded, isInternal: InternalTopic.isInternal(topic),
             defaultRetention: self.defaultRetention.withLock { $0 },
             binEntry: id.flatMap { image.bin[$0] }, undeletedEpoch: id.flatMap { image.undeletedEpoch(of: $0) })
         if let last = self.last.withLock({ $0 }), last.inputs == inputs { return last.policy }
@@ -60,7 +66,6 @@ final class TopicPolicies: Sendable {
             former.compacts = true
             values.extend(to: former)
         }
-        let writers = image.writers(ofTopic: topic)
         var log = Self.log(values)
         if values.log.storage == .local, let entry = inputs.binEntry {
             if entry.isRestored { log.restoredBinID = entry.offset } else if keepsSegments { log.binID = entry.offset }
@@ -71,7 +76,7 @@ final class TopicPolicies: Sendable {
         // An earlier release could not replay the journal.
         log.mayJournal = inputs.isUpgraded
         // A mirror deletes what its source has deleted, and nothing else.
-        if writers != .clients { (log.retentionBytes, log.retentionMilliseconds) = (-1, -1) }
+        if inputs.writers != .clients { (log.retentionBytes, log.retentionMilliseconds) = (-1, -1) }
         let dynamic = DynamicBrokerConfiguration(layers)
         log.producerIDExpirationMilliseconds = dynamic.producerExpiration.milliseconds
         var limits = ProducerLimits()
@@ -95,7 +100,7 @@ final class TopicPolicies: Sendable {
             verifiesTransactions: self.verifiesTransactions(image),
             throttledAsLeader: ThrottledPartitions(values.leaderThrottledReplicas, broker: broker),
             throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker),
-            producerLimits: limits, writers: writers, isTurning: image.mirrorTopic(named: topic)?.isTurning == true,
+            producerLimits: limits, writers: inputs.writers, isTurning: inputs.isTurning,
             tableHoldMax: table.isOn && hold > Interval.zero ? hold : nil,
             retentionMilliseconds: values.log.retentionMilliseconds,
             undeletedEpoch: inputs.undeletedEpoch, keepsDeadLetters: self.keepsDeadLetters(overrides))

@@ -7,6 +7,15 @@ import Wire
 struct TurnedLinkTests {
     private let plain = MirrorLink(name: "l", id: 1, file: "f")
 
+    @Test("A stored link has digits of either case, and no other character")
+    func digits() {
+        let link = MirrorLink(name: "jklmno", id: 1, file: "f")
+        #expect(MirrorLink(hexadecimal: link.hexadecimal.uppercased()) == link)
+        for other in ["/", ":", "@", "G", "`", "g", "é"] {
+            #expect(MirrorLink(hexadecimal: link.hexadecimal + other) == nil)
+        }
+    }
+
     @Test("Only an extended link is stored with a prefix")
     func storage() throws {
         var extended = self.plain
