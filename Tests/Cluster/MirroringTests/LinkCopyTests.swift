@@ -443,8 +443,11 @@ struct LinkCopyTests {
         try driver.receive(records(0, "a"))
         try driver.receive(records(4, "b"))
         driver.receive(.retentions(["t": 0]))
-        for _ in 0..<2 { _ = driver.machine.report(driver) }
-        #expect(driver.advance(milliseconds: 20) == ["confirm"])
+        for _ in 0..<2 {
+            _ = driver.machine.report(driver)
+            driver.now = driver.now + .seconds(1)
+        }
+        #expect(driver.advance() == ["confirm"])
         driver.machine.verdictsChecked(.success(driver.verdicts), driver)
         _ = driver.machine.report(driver)
         #expect(driver.advance() == ["disconnect"])
@@ -509,9 +512,11 @@ struct IdleLinkTests {
     func reports(partitionCount: Int32, seconds: Int64) {
         let driver = Driver()
         driver.grow(to: partitionCount)
+        driver.findLeader()
+        let readCount = driver.logReadCount
         let report = driver.machine.report(driver)
         #expect(report.partitions.map(\.id.partition.rawValue) == Array(0..<partitionCount))
-        #expect(driver.logReadCount == Int(partitionCount))
+        #expect(driver.logReadCount - readCount == Int(partitionCount))
         let due: Int64? = (1...10).first { driver.machine.isReportDue(now: driver.now + .seconds($0)) }
         #expect(due == seconds)
     }
@@ -530,6 +535,68 @@ struct IdleLinkTests {
         #expect(driver.receive(.fetch(empty)) == ["idle for 50"])
         driver.ask(round: nil)
         #expect(driver.receive(.fetch(empty)) == ["idle for 500"])
+    }
+
+    @Test("a large link reports at the next tick once a partition has a gap or has failed", arguments: [false, true])
+    func trouble(hasFailed: Bool) throws {
+        let driver = Driver()
+        driver.grow(to: 2000)
+        driver.findLeader()
+        try driver.receive(records(0, "a"))
+        _ = driver.machine.report(driver)
+        #expect(!driver.machine.isReportDue(now: driver.now + .seconds(1)))
+        if hasFailed {
+            try driver.receive(records(4, "b"))
+            driver.receive(.retentions(["t": 0]))
+            driver.advance(milliseconds: 1000)
+        } else {
+            _ = driver.sourceBegins(at: 5)
+            driver.machine.gapsSent()
+        }
+        #expect(driver.machine.isReportDue(now: driver.now))
+        _ = driver.machine.report(driver)
+        #expect(driver.advance().contains(hasFailed ? "confirm" : "store gaps"))
+    }
+
+    @Test("fetches stay short between the lookups for a partition without a leader")
+    func leaderless() {
+        let driver = Driver()
+        driver.grow(to: 2000)
+        driver.findLeader()
+        driver.grow(to: 2001)
+        #expect(driver.advance() == ["find leaders"])
+        driver.machine.lookupFailed(MirrorProblem("down"), now: driver.now)
+        var empty = FetchResponse()
+        empty.sessionId = 9
+        #expect(driver.receive(.fetch(empty)).contains("idle for 500"))
+    }
+
+    @Test("reports in quick succession do not take a dip of the lag for a gain")
+    func polling() throws {
+        let driver = Driver()
+        driver.findLeader()
+        driver.receive(fetched(sourceAnswer(try batch(0, "a"), end: 100)))
+        _ = driver.machine.report(driver)
+        driver.advance(milliseconds: 20)
+        driver.receive(fetched(sourceAnswer(try batch(1, "b"), end: 100)))
+        #expect(driver.machine.report(driver).gainPerSecond == 0)
+        driver.advance(milliseconds: 980)
+        #expect(driver.machine.report(driver).gainPerSecond == 1)
+    }
+
+    @Test("a busy copy keeps up although an idle partition was last confirmed two long fetches ago")
+    func timeLeft() {
+        var busy = PartitionProgress(id: TopicIDPartition(topicID: .zero, partition: 0), leaderEpoch: 0)
+        busy.isVerified = true
+        busy.sourceEnd = 1
+        var idle = busy
+        idle.highWatermark = 1
+        idle.behindMilliseconds = 2 * LinkCopy.idleWaitMax.milliseconds + 100
+        var report = MirrorReport()
+        report.partitions = [busy, idle]
+        #expect(report.timeLeft == .zero)
+        report.partitions[0].behindMilliseconds = 10_000
+        #expect(report.timeLeft == nil)
     }
 
     @Test("the topics of a link are listed anew only after a topic or a config has changed")

@@ -32,6 +32,9 @@ struct SourceSession: Sendable {
 
     var count: Int { self.wanted.count }
 
+    /// Whether the next request names no partition.
+    var isUnchanged: Bool { self.changed.isEmpty && self.forgotten.isEmpty && !self.client.next.isFull }
+
     /// - Parameter position: nil stops fetching the partition.
     mutating func set(_ position: Position?, of partition: TopicPartition) {
         guard self.wanted[partition] != position else { return }

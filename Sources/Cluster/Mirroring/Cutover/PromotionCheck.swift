@@ -71,8 +71,7 @@ package struct PromotionCheck: Sendable {
     /// The pause before the next comparison, which asks both sides about all partitions.
     package var pause: Interval {
         let partitionCount: Int = self.ends.values.reduce(0) { $0 + $1.count }
-        let range = Interval.milliseconds(500)...Interval.milliseconds(2500)
-        return Interval.milliseconds(1).times(partitionCount, within: range)
+        return .milliseconds(min(max(Int64(partitionCount), 500), 2500))
     }
 
     /// See `MirrorTopic.promotedEnds`.

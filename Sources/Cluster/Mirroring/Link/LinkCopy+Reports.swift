@@ -9,12 +9,12 @@ extension LinkCopy {
         /// Why the failures of partitions cannot be recorded.
         var verdictProblem: MirrorProblem?
         var rates = CopyRates()
-        var reportedAt: Instant?
+        var accountedAt: Instant?
         var isConfirming = false
         var isStoringGaps = false
     }
 
-    /// What one visit of each partition has found, in no order.
+    /// The result of one pass over all partitions, in no order.
     struct Sample {
         var progress: [PartitionProgress] = []
         var starts: [(id: CopyID, offset: Offset)] = []
@@ -24,32 +24,22 @@ extension LinkCopy {
         var stagedBytes = 0
     }
 
-    /// Whether the driver must call `report` although no broker has asked for it. The longest pause exceeds that between two
-    /// rounds, so a large link makes only their reports.
+    /// Whether the driver must call `report` at this tick. The longest pause exceeds the pause between the keeper's rounds,
+    /// so the reports for those rounds are enough for a large, steady link.
     package func isReportDue(now: Instant) -> Bool {
-        let pause = Interval.milliseconds(5).times(self.partitions.count, within: Interval.zero...Interval.seconds(7))
-        return self.reporting.reportedAt.map { now - $0 >= pause } ?? true
+        guard self.isSteady, let last = self.reporting.accountedAt else { return true }
+        return now - last >= .milliseconds(min(5 * Int64(self.partitions.count), 7000))
     }
 
-    /// Repeats refused appends. Perform its effects before `report`.
-    package mutating func drain(_ view: some CopyView) {
-        for name in self.stagedNames { self.drain(name, view) }
-    }
-
-    /// The state of the partitions that serve as leaders. It also notes what our logs have committed, samples the rates, and
-    /// has gaps and failures recorded.
+    /// The state of the partitions that serve as leaders. It also notes what our logs have committed, and repeats refused
+    /// appends. At most once a second, it samples the rates, and has gaps and failures recorded.
     package mutating func report(_ view: some CopyView) -> MirrorReport {
+        for name in self.stagedNames { self.drain(name, view) }
         let sample = self.takeSample(view)
-        self.checkInvariants(sample)
         for start in sample.starts.sorted(by: { $0.id.name < $1.id.name }) {
             self.effects.append(.followStart(start.offset, of: start.id))
         }
-        self.storeGaps(of: sample.withGaps)
-        self.confirm(sample.verdicts)
-        self.reporting.reportedAt = view.now
-        let lag = MirrorLag(sample.progress).lastKnownRecords
-        self.reporting.rates.sample(bytes: self.copied.bytes, lag: lag, now: view.now)
-
+        self.account(sample, now: view.now)
         var report = MirrorReport()
         report.partitions = sample.progress.sorted { $0.id < $1.id }
         report.problem = self.reporting.sourceProblem ?? self.reporting.verdictProblem
@@ -74,11 +64,18 @@ extension LinkCopy {
         return sample
     }
 
-    private mutating func confirm(_ verdicts: [CopyVerdict]) {
-        if verdicts.isEmpty { self.reporting.verdictProblem = nil }
-        guard !verdicts.isEmpty, !self.reporting.isConfirming else { return }
+    private mutating func account(_ sample: Sample, now: Instant) {
+        // Otherwise a client that polls the status would change the rates, and repeat requests to the source and the controller.
+        if let last = self.reporting.accountedAt, now - last < .seconds(1) { return }
+        self.reporting.accountedAt = now
+        self.checkInvariants(sample)
+        self.reporting.rates.sample(
+            bytes: self.copied.bytes, lag: MirrorLag(sample.progress).lastKnownRecords, now: now)
+        self.storeGaps(of: sample.withGaps)
+        if sample.verdicts.isEmpty { self.reporting.verdictProblem = nil }
+        guard !sample.verdicts.isEmpty, !self.reporting.isConfirming else { return }
         self.reporting.isConfirming = true
-        self.effects.append(.confirm(verdicts.sorted { $0.id.partition < $1.id.partition }))
+        self.effects.append(.confirm(sample.verdicts.sorted { $0.id.partition < $1.id.partition }))
     }
 
     /// Takes the verdicts that the source has refuted. Their copies begin again.
@@ -132,13 +129,12 @@ extension CopiedPartition {
     fileprivate mutating func add(
         to sample: inout LinkCopy.Sample, confirmations: [NodeID: Timestamp], time: Timestamp, _ view: some CopyView
     ) {
-        let leader: NodeID? = self.route?.leader
-        sample.leaders.append((self.id.name, leader))
+        sample.leaders.append((self.id.name, self.route?.leader))
         sample.stagedBytes += self.stage.byteCount
         if self.hasGaps { sample.withGaps.append(self.id.name) }
         if let verdict = self.verdict { sample.verdicts.append(verdict) }
         guard let log = view.log(of: self.id) else { return }
-        if let start = self.settle(log, confirmedAt: leader.flatMap { confirmations[$0] }) {
+        if let start = self.settle(log, confirmedAt: self.route.flatMap { confirmations[$0.leader] }) {
             sample.starts.append((self.id, start))
         }
         sample.progress.append(self.progress(log, time: time))

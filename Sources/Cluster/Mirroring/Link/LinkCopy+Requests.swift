@@ -53,11 +53,15 @@ extension LinkCopy {
     private mutating func send(to node: NodeID, wait: Interval, _ view: some CopyView) {
         let partitions = self.partitions
         let throttle = self.link.throttle
+        var wait = wait
         // A long fetch would delay the partitions that join, and the first round of commits after a pause.
-        let mayIdle = wait == Self.waitMax && self.lookup.inFlight == nil && self.commits.releases.isEmpty
+        if wait == Self.waitMax, self.isSteady, self.commits.releases.isEmpty,
+            let session = self.lines[node]?.session, session.isUnchanged
+        {
+            wait = min(max(.microseconds(500 * Int64(session.count)), wait), Self.idleWaitMax)
+        }
         guard let id = self.lines[node]?.id,
-            let request = self.lines[node]?.nextRequest(
-                partitions, wait: wait, mayIdle: mayIdle, throttle: throttle, view)
+            let request = self.lines[node]?.nextRequest(partitions, wait: wait, throttle: throttle, view)
         else { return }
         self.effects.append(.send(request, on: id, timeout: Self.responseTimeout))
     }

@@ -47,6 +47,9 @@ package struct LinkCopy {
 
     package init(_ link: MirrorLink) { self.link = link }
 
+    /// False while any partition waits, lacks its leader at the source, is paused or has failed.
+    var isSteady: Bool { self.lookup.names.isEmpty && self.waiting.isEmpty }
+
     /// The effects of the inputs since the last call.
     package mutating func takeEffects() -> [CopyEffect] { exchange(&self.effects, with: []) }
 

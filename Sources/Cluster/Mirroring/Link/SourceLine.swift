@@ -83,11 +83,8 @@ struct SourceLine {
     }
 
     /// The most urgent request, which is then in flight; nil if there is none.
-    ///
-    /// - Parameter mayIdle: whether a fetch that changes nothing in a large session may take longer than `wait`.
     mutating func nextRequest(
-        _ partitions: [TopicPartition: CopiedPartition], wait: Interval, mayIdle: Bool, throttle: Int64?,
-        _ view: some CopyView
+        _ partitions: [TopicPartition: CopiedPartition], wait: Interval, throttle: Int64?, _ view: some CopyView
     ) -> SourceRequest? {
         precondition(self.inFlight == nil, "a request is in flight")
         guard case .open(let connection, _) = self.state,
@@ -110,12 +107,7 @@ struct SourceLine {
         guard self.session.count > 0 else { return nil }
         if self.freshness == .stale { self.freshness = .asked }
         self.inFlight = .fetch(version: version, askedAt: view.time)
-        var fetch = self.nextFetch(version: version, wait: wait, throttle: throttle)
-        if mayIdle, fetch.topics.isEmpty, fetch.forgottenTopicsData.isEmpty {
-            let idleWait = Interval.microseconds(500).times(self.session.count, within: wait...LinkCopy.idleWaitMax)
-            fetch.maxWaitMs = Int32(idleWait.milliseconds)
-        }
-        return .fetch(fetch, version: version)
+        return .fetch(self.nextFetch(version: version, wait: wait, throttle: throttle), version: version)
     }
 
     /// Returns false if the session has failed.

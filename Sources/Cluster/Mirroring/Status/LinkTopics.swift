@@ -1,7 +1,7 @@
 package import Core
 package import Metadata
 
-/// The topics of one link, for a caller that needs them again and again.
+/// A cache of the topics of one link. Call `update` before each use.
 package struct LinkTopics: Sendable {
     package typealias Entry = (topic: TopicImage, mirror: MirrorTopic)
 
@@ -30,12 +30,5 @@ package struct LinkTopics: Sendable {
                 (TopicIDPartition(topicID: topic.id, partition: $0), topic[$0]?.leaderEpoch ?? .unknown)
             }
         }
-    }
-}
-
-extension Interval {
-    /// The pause between two visits of `count` partitions, of which each adds this interval.
-    func times(_ count: Int, within range: ClosedRange<Interval>) -> Interval {
-        min(max(Interval(nanoseconds: self.nanoseconds * Int64(count)), range.lowerBound), range.upperBound)
     }
 }

@@ -33,7 +33,7 @@ package struct PartitionProgress: Equatable, Sendable {
     package var skippedCount: Int64 = 0
     package var problem: MirrorProblem?
 
-    /// A fetch is answered within a second, unless it is throttled.
+    /// A fetch is answered within two seconds, unless it is throttled.
     private static let silenceMax: Int64 = 10_000
 
     package init(id: TopicIDPartition, leaderEpoch: LeaderEpoch) { (self.id, self.leaderEpoch) = (id, leaderEpoch) }

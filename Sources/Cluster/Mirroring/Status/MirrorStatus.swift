@@ -169,8 +169,9 @@ extension MirrorStatus.Condition {
 }
 
 extension MirrorReport {
-    /// A copy that is less behind than this keeps up with a busy source.
-    private static let currentMilliseconds: Int64 = 2000
+    /// A copy that is less behind than this keeps up with a busy source. An idle partition is confirmed as of the start of
+    /// the last fetch that has ended, which can be two idle fetches ago.
+    private static let currentMilliseconds: Int64 = 5000
 
     /// Until this broker has caught up; nil if its lag does not shrink.
     package var timeLeft: Interval? {

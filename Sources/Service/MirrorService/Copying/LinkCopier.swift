@@ -95,10 +95,7 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
         self.advance()
     }
 
-    func report() -> MirrorReport {
-        self.input { $0.drain(self) }
-        return self.input { $0.report(self) }
-    }
+    func report() -> MirrorReport { self.input { $0.report(self) } }
 
     func clusterChanged() { self.advance() }
 
