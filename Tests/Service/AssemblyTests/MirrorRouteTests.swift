@@ -1,8 +1,11 @@
 import Administration
+import Assembly
 import Client
 import Core
 import Messages
+import Metadata
 import Simulation
+import System
 import Testing
 import Wire
 
@@ -244,6 +247,40 @@ extension MirrorRouteTests {
                 until GET records?topic=orders -> 200 records.offset=[0,1,2,3,4]
                 """)
         }
+    }
+
+    /// How often a failback of `orders` and this many more topics asks the new source for offsets.
+    private func offsetRequestCount(topicCount: Int) throws -> Double {
+        var count = 0.0
+        try self.run(canTurn: true) { api in
+            let names: [String] = (0..<topicCount).map { "t\(1000 + $0)" }
+            try api.withSource { source in
+                for name in names {
+                    try await source.createTopic(TopicDraft(name, partitionCount: 1, replicationFactor: 1))
+                }
+                try await source.waitForLeaders(of: names[topicCount - 1], partitionCount: 1)
+                try await source.cluster.append(count: 1, to: names[topicCount - 1])
+            }
+            try api.play(
+                """
+                until GET mirrors/old -> 200 copied_records=4; lag_records=0
+                POST mirrors/old/failover {} -> 200
+                until source \(Self.failBack) -> 200 step=done
+                """)
+            let metrics = try #require(api.cluster.nodes[0].node?.metrics)
+            for sample in metrics.samples(of: "apus_requests_total") where sample.labels["api"] == "ListOffsets" {
+                count += sample.value
+            }
+        }
+        return count
+    }
+
+    @Test("a failback does not compare the topics again for each change that stops some of them")
+    func manyTopics() throws {
+        let few = try self.offsetRequestCount(topicCount: 1)
+        let many = try self.offsetRequestCount(topicCount: MirrorChange.topicsMax)
+        // A comparison asks for the starts and for the ends.
+        #expect(few > 0 && many < few + 2)
     }
 
     @Test("a failback finds the divergence of each partition when it searches several topics together")

@@ -133,8 +133,7 @@ extension Mirrors {
     ///
     /// - Parameter patterns: the link copies no new topics with such names afterwards. Nil ends the link.
     func release(_ moves: [MovedTopic], of link: MirrorLink, patterns: [String]?) async throws(MirrorRefusal)
-        -> [TopicID:
-        MirrorRefusal]
+        -> [TopicID: MirrorRefusal]
     {
         let refused = try await self.move(moves, of: link)
         let promoted = Set(moves.map(\.id)).subtracting(refused.keys)

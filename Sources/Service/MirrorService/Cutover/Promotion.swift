@@ -86,8 +86,7 @@ package final class Promotion: Sendable {
             differences = [Difference(nil, nil, (error as? MirrorProblem)?.text ?? "\(error)")]
         }
         if !differences.isEmpty {
-            let topics = Cutovers.topics(
-                self.request.topics, in: MirrorStatus(self.link, image: self.mirrors.image))
+            let topics = Cutovers.topics(self.request.topics, in: MirrorStatus(self.link, image: self.mirrors.image))
             do {
                 _ = try await self.mirrors.move(topics.map { MovedTopic($0.id, .endPromotion) }, of: self.link)
                 await self.mirrors.wait {

@@ -317,15 +317,8 @@ private struct GroupCopier: Sendable {
         if try await self.clients.ours.isShareGroup(group.id) {
             ours = try await self.clients.ours.offsets(of: group.id, isShareGroup: true)
         }
-        let image = self.mirrors.image
-        var ends: [TopicPartition: Offset] = [:]
-        for name in source.keys {
-            guard let mirror = image.mirrorTopic(named: name.topic), self.states.contains(mirror.state) else {
-                continue
-            }
-            ends[name] = self.ends[name]
-        }
-        let copy = GroupCopy(source: source, ours: ours.mapValues { GroupPosition($0) }, ends: ends)
+        let taken = self.inCopiedTopics(source)
+        let copy = GroupCopy(source: taken, ours: ours.mapValues { GroupPosition($0) }, ends: self.ends)
         let starts: [TopicPartition: Offset] = copy.commits.mapValues(\.offset)
         do throws(ClientError) {
             if !starts.isEmpty { try await self.clients.ours.setOffsets(starts, of: group.id, isShareGroup: true) }
@@ -335,7 +328,7 @@ private struct GroupCopier: Sendable {
                 Omission(
                     .group, group.id, "it has members here, which keep their start offsets", isFault: kind == .whole))
         }
-        let open: [Jobs] = jobs.filter { ends[$0.partition] != nil }
+        let open: [Jobs] = jobs.filter { taken[$0.partition] != nil }
         let sent: [Jobs] = open.filter { $0.rows?.isEmpty == false }
         let answers: [Jobs] = try await self.exchange(sent, of: group.id, with: self.clients.ours)
         if let refused = answers.first(where: { $0.rows == nil }) {
@@ -428,16 +421,19 @@ private struct GroupCopier: Sendable {
         ).response.positions()
     }
 
+    /// Leaves out the topics that take no offsets now. One may have been promoted since the round began.
+    private func inCopiedTopics(_ positions: [TopicPartition: GroupPosition]) -> [TopicPartition: GroupPosition] {
+        let image = self.mirrors.image
+        return positions.filter { (image.mirrorTopic(named: $0.key.topic)?.state).map(self.states.contains) == true }
+    }
+
     /// Returns false if the group has members here, and so refuses the commit.
     private func commit(_ positions: [TopicPartition: GroupPosition], of group: String, as mark: LeaderEpoch)
         async throws(ClientError)
         -> Bool
     {
         let image = self.mirrors.image
-        let open = Set(positions.keys.map(\.topic)).filter {
-            image.mirrorTopic(named: $0).map { self.states.contains($0.state) } == true
-        }
-        let commits = positions.filter { open.contains($0.key.topic) }
+        let commits = self.inCopiedTopics(positions)
         // A coordinator of Kafka would pass the mark to consumers.
         let isMarked = image.brokers.values.allSatisfy { ReleaseFeature.isApus($0.features) }
         guard !commits.isEmpty, isMarked || mark == .copied else { return true }

@@ -11,8 +11,9 @@ struct LinkRound {
     struct Memory: Sendable {
         var topics = LinkTopics()
         var absences = Absences()
-        /// The last topic whose configs were compared, and the omissions of the topics that have any.
+        /// The last topic whose configs were compared.
         var configured = ""
+        /// By topic. Contains no empty values.
         var omittedConfigs: [String: [Omission]] = [:]
         var schemas = SchemaCopy()
         var lateWrites = LateWrites()
@@ -91,8 +92,7 @@ struct LinkRound {
         let image = self.memory.topics.image
         let plan = TopicPlan(
             status.topics, source: source.sourceTopics, image: image,
-            isReserved: Self.matcher(self.link.reservedTopics),
-            isChosen: self.isChosen)
+            isReserved: Self.matcher(self.link.reservedTopics), isChosen: self.isChosen)
         self.report.omissions += plan.omissions
         for (topic, mirror) in self.memory.topics[.failed] where self.kind == .whole {
             let reason = "it has failed: \(mirror.reason ?? "")"

@@ -83,7 +83,7 @@ extension Mirrors {
 
     /// Makes a round now.
     package func synchronize(_ link: MirrorLink) async throws -> RoundReport {
-        // A partition that has just got its leader is compared with the source within moments.
+        // A partition that has just got its leader is compared with the source after the fetch in flight.
         let deadline = self.now + LinkCopy.idleWaitMax + .seconds(1)
         await self.wait {
             let partitions = await self.status(of: link).topics.filter(\.mirror.isFollowing).flatMap(\.partitions)

@@ -17,7 +17,7 @@ final class Turn: Sendable {
     private let state: Mutex<State>
 
     private struct State {
-        /// Without its topics and omissions.
+        /// Lacks the topics and omissions, which `poll` adds.
         var progress = TurnProgress()
         var topics: [String: TurnedTopic] = [:]
         /// Includes those that a response does not list, so that a repeated step counts none twice.
