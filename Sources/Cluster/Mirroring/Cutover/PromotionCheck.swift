@@ -68,6 +68,12 @@ package struct PromotionCheck: Sendable {
         return differences
     }
 
+    /// The pause before the next comparison, which asks both sides about all partitions.
+    package var pause: Interval {
+        let partitionCount: Int = self.ends.values.reduce(0) { $0 + $1.count }
+        return .milliseconds(min(max(Int64(partitionCount), 500), 2500))
+    }
+
     /// See `MirrorTopic.promotedEnds`.
     package func sumOfEnds(of topic: String) -> Int64 { Self.sum((self.ends[topic] ?? []).map { $0?.offset }) }
 

@@ -43,6 +43,7 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
 
     var link: MirrorLink { self.machine.link }
     var copied: (bytes: Int64, records: Int64) { self.machine.copied }
+    var isReportDue: Bool { self.machine.isReportDue(now: self.now) }
     private var loop: EventLoop { self.services.runtime.loop }
 
     // MARK: - The machine's view
@@ -94,12 +95,7 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
         self.advance()
     }
 
-    func report() -> MirrorReport {
-        self.input { $0.settle(self) }
-        return self.machine.report(self)
-    }
-
-    func account(_ report: MirrorReport) { self.input { $0.account(report, now: self.now) } }
+    func report() -> MirrorReport { self.input { $0.report(self) } }
 
     func clusterChanged() { self.advance() }
 
