@@ -48,7 +48,7 @@ program: setup-build
 
 ## make release  build the optimized .build/release/apus, which needs only packages of the distribution and no Swift
 release: setup-build
-	SWIFT=$(SWIFT) scripts/release.sh apus apus-fault-clock apus-fault-disk apus-source-address
+	SWIFT=$(SWIFT) scripts/release.sh apus apus-fault-clock apus-fault-disk apus-source-address apus-call-counts
 
 ## make install  install the program, its scenarios and manual pages in DESTDIR and PREFIX (/usr/local)
 install: $(PACKAGED_BUILD)
@@ -121,6 +121,7 @@ compatibility:
 	$(SWIFT) build --product apus-source-address
 	$(SWIFT) build --product apus-fault-clock
 	$(SWIFT) build --product apus-fault-disk
+	$(SWIFT) build --product apus-call-counts
 	scripts/compatibility.sh -n 3
 
 ## make soak     run a cluster with all features while clients come and go, and check that nothing grows; SOAK_MINUTES=60

@@ -91,7 +91,7 @@ func tests(_ module: String, _ others: [String] = [], files: [String] = []) -> T
         swiftSettings: settings(of: "\(module)Tests"))
 }
 
-/// A C library that chaos tests load into other processes with LD_PRELOAD. The linker settings keep it from loading the
+/// A C library that tests load into other processes with LD_PRELOAD. The linker settings keep it from loading the
 /// Swift runtime there.
 func preloaded(_ name: String) -> Target {
     .target(name: name, linkerSettings: [.unsafeFlags(["-nostartfiles", "-static-stdlib"])])
@@ -134,7 +134,7 @@ let cLibraries = room(
         library("CZstd", pkgConfig: "libzstd", package: "libzstd-dev"),
         .target(name: "CRegularExpression", dependencies: ["CRE2"]),
         .target(name: "CFileSystem"), .target(name: "CSystem"), .target(name: "CConsole"), .target(name: "CTaskHook"),
-        preloaded("CFaultClock"), preloaded("CFaultDisk"), preloaded("CSourceAddress"),
+        preloaded("CFaultClock"), preloaded("CFaultDisk"), preloaded("CSourceAddress"), preloaded("CCallCounts"),
     ])
 
 let base = room(
@@ -268,10 +268,11 @@ let targets = cLibraries + base + cluster + node + service + commandLine + tools
 
 let products: [Product] = [
     .executable(name: "apus", targets: ["apus"]),
-    // Chaos tests load these into other processes. No program links them.
+    // Tests load these into other processes. No program links them.
     .library(name: "apus-source-address", type: .dynamic, targets: ["CSourceAddress"]),
     .library(name: "apus-fault-clock", type: .dynamic, targets: ["CFaultClock"]),
     .library(name: "apus-fault-disk", type: .dynamic, targets: ["CFaultDisk"]),
+    .library(name: "apus-call-counts", type: .dynamic, targets: ["CCallCounts"]),
 ]
 
 /// The targets with these names, and all their dependencies.

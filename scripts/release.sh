@@ -10,7 +10,7 @@ for product in "$@"; do
     case $product in
     # Swift would export 5 MB of symbols, which the loader searches and no library needs.
     apus) options+=(-Xlinker --strip-all -Xlinker --no-export-dynamic) ;;
-    apus-fault-* | apus-source-address) options=() ;;
+    apus-fault-* | apus-source-address | apus-call-counts) options=() ;;
     esac
     scripts/build.sh -c release "${options[@]}" --product "$product"
 done

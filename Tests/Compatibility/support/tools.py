@@ -5,6 +5,7 @@ import shutil
 import subprocess
 from typing import NamedTuple
 
+import call_counts
 import kerberos
 import pytest
 from cluster import KAFKA, PROGRAM, kafka_home
@@ -64,6 +65,8 @@ FAULT_DISK = Tool("libapus-fault-disk.so beside the program", "run `swift build 
                   PROGRAM.with_name("libapus-fault-disk.so").exists())
 SOURCE_ADDRESS = Tool("libapus-source-address.so beside the program", "run `swift build --product apus-source-address`",
                       PROGRAM.with_name("libapus-source-address.so").exists())
+CALL_COUNTS = Tool("libapus-call-counts.so beside the program", "run `swift build --product apus-call-counts`",
+                   call_counts.LIBRARY.exists())
 
 ALL = [value for value in list(globals().values()) if isinstance(value, Tool)]
 
