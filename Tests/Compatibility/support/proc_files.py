@@ -22,3 +22,12 @@ def thread_names(pid):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             names.append((thread / "comm").read_text().rstrip("\n"))
     return names
+
+
+def is_asleep(pid: int) -> bool:
+    """Whether no thread runs, or waits for a processor or a disk."""
+    for thread in Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if (thread / "stat").read_text().rpartition(")")[2].split()[0] != "S":
+                return False
+    return True
