@@ -35,6 +35,12 @@ public struct Instant: Hashable, Comparable, Sendable {
     public static func - (lhs: Instant, rhs: Instant) -> Interval {
         Interval(nanoseconds: lhs.nanoseconds.subtractingClamped(rhs.nanoseconds))
     }
+
+    /// The latest multiple of `step`, which must be positive, that is not after this instant.
+    public func roundedDown(to step: Interval) -> Instant {
+        let rest = self.nanoseconds % step.nanoseconds
+        return self - Interval(nanoseconds: rest < 0 ? rest + step.nanoseconds : rest)
+    }
 }
 
 /// A duration in nanoseconds. Values that overflow become the longest interval, because configs and requests may

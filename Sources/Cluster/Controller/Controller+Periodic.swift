@@ -93,8 +93,9 @@ extension Controller {
         return draft.result(response, isAtomic: isAtomic || hasReports)
     }
 
-    /// The time between a call of `responded` and the driver's next check.
-    package static let responseCheckInterval = Interval.milliseconds(250)
+    /// The longest time between a call of `responded` and the driver's next check. It is the default beat of a broker, so that
+    /// both share a wake-up.
+    package static let responseCheckInterval = Interval.milliseconds(200)
 
     /// A command without records has got its response, as a heartbeat would. From the first call on, at most a second
     /// between two calls counts against the sessions of brokers.

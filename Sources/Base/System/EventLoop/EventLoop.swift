@@ -412,6 +412,13 @@ extension EventLoop {
         self.schedule(at: self.now + interval, action)
     }
 
+    /// Runs `action` on the loop at the next multiple of `interval` on the clock. Only on the loop.
+    ///
+    /// Periodic work shares its wake-ups this way. On an idle node, a wake-up with cold caches costs more than the work.
+    package func schedule(atMultipleOf interval: Interval, _ action: @escaping () -> Void) -> TimerID {
+        self.schedule(at: self.now.roundedDown(to: interval) + interval, action)
+    }
+
     /// Does nothing if the timer has fired. Only on the loop.
     package func cancel(_ timer: TimerID) {
         self.assertInEventLoop()

@@ -54,7 +54,7 @@ package final class DiskWatch: NodeComponent {
     }
 
     package func start() {
-        _ = self.loop.schedule(after: .seconds(1)) { [weak self] in self?.tick() }
+        _ = self.loop.schedule(atMultipleOf: .seconds(1)) { [weak self] in self?.tick() }
     }
 
     package func stop(completion: @escaping @Sendable () -> Void) {

@@ -146,7 +146,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         self.vouchedUntil.store((now + vouched).nanoseconds, ordering: .relaxed)
         self.report()
         self.standAside(because: self.reasonToStandAside)
-        self.timer = self.loop.schedule(after: self.watch.threshold.beat) { [weak self] in self?.tick() }
+        self.timer = self.loop.schedule(atMultipleOf: self.watch.threshold.beat) { [weak self] in self?.tick() }
     }
 
     private func perform(_ effect: BrokerWatch.Effect) {

@@ -62,6 +62,15 @@ struct BrokerWatchTests {
         #expect(self.report.flushWait == .milliseconds(400))
     }
 
+    @Test("Five ticks are a full threshold, also after a tick that was a little late")
+    mutating func lateTick() {
+        self.tick(every: .milliseconds(203))
+        self.watch.peers.answered(.heard, by: 2, epoch: 7)
+        self.tick(every: .milliseconds(197))
+        self.tick(4)
+        #expect(self.report.peers.map(\.silence) == [.seconds(1)])
+    }
+
     @Test("Loops are pinged only while a flush is late")
     mutating func stall() {
         #expect(!self.tick(3).contains(.ping(loop: 0)))

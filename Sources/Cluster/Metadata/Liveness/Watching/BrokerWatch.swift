@@ -53,12 +53,15 @@ package struct BrokerWatch: Sendable {
         self.pings = Array(repeating: nil, count: loopCount)
     }
 
-    /// Call it once for each beat, and send the report afterwards.
+    /// Call it at each multiple of the beat, and send the report afterwards.
     ///
     /// - Parameter doubtsStore: whether the broker's own requests to the object store fail or are late.
     package mutating func tick(now: Instant, doubtsStore: Bool) -> [Effect] {
-        let step = min(now - self.lastTick, self.threshold.times(2, over: 5))
-        self.lastTick = now
+        // A tick that is a little late counts as punctual. Otherwise the five after it would fall short of the threshold.
+        let due = max(self.lastTick, now.roundedDown(to: self.threshold.beat))
+        let time = now - due < self.threshold.times(1, over: 10) ? due : now
+        let step = min(time - self.lastTick, self.threshold.times(2, over: 5))
+        self.lastTick = time
         self.controllerSilence = self.controllerSilence.map { $0 + step }
         var effects = self.peers.advance(by: step).map { Effect.call($0.id, $0.epoch) }
         let isProbeDue = self.tickCount % Self.ticksPerProbe == 0

@@ -99,7 +99,7 @@ package final class ControllerService {
     private func responded() {
         self.runtime.update { $0.responded(now: self.loop.now) }
         if let timer = self.responseCheck { self.loop.cancel(timer) }
-        self.responseCheck = self.loop.schedule(after: Controller.responseCheckInterval) { [weak self] in
+        self.responseCheck = self.loop.schedule(atMultipleOf: Controller.responseCheckInterval) { [weak self] in
             guard let self else { return }
             self.responseCheck = nil
             self.runtime.run { _, _ in

@@ -14,7 +14,8 @@ struct Lateness {
     /// A longer gap between two beats is a pause.
     private var gapMax = Self.limit
 
-    static let beatInterval = Interval.milliseconds(250)
+    /// The default beat of a broker, so that both share a wake-up.
+    static let beatInterval = Interval.milliseconds(200)
     private static let limit = Interval.seconds(1)
     /// A busy disk or a large change of the metadata must not take a node out of its load balancer.
     private static let hangLimit = Interval.seconds(5)

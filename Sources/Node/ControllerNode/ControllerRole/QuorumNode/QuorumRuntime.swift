@@ -221,7 +221,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     /// The timer of the quorum would not do, because the only voter has none.
     private func beat() {
         self.lateness.withLock { $0.beat(now: self.loop.clock.monotonic) }
-        _ = self.loop.schedule(after: Lateness.beatInterval) { [weak self] in self?.beat() }
+        _ = self.loop.schedule(atMultipleOf: Lateness.beatInterval) { [weak self] in self?.beat() }
     }
 
     private func finishStop() {

@@ -191,7 +191,7 @@ package final class NodeServer: Sendable {
         let (control, pool) = (self.controlLoops.loops[0], self.pool)
         let trimming = Mutex(HeapTrimming(residentBytes: ProcessMetrics.residentBytes))
         @Sendable func check() {
-            _ = control.schedule(after: Self.heapCheckInterval) {
+            _ = control.schedule(atMultipleOf: Self.heapCheckInterval) {
                 defer { check() }
                 guard trimming.withLock({ $0.isDue(residentBytes: ProcessMetrics.residentBytes) }) else { return }
                 pool.submit {

@@ -96,8 +96,8 @@ final class StatusWatch: NodeComponent {
     private func check() {
         let status = self.status
         guard !status.isShuttingDown else { return }
-        defer { self.start() }
         guard status.joinProblem != nil else {
+            _ = self.platform.control.schedule(atMultipleOf: Self.checkInterval) { [weak self] in self?.check() }
             let wasLogged = self.state.withLock { state in
                 defer { (state.failedChecks, state.logged, state.access, state.connectionProblems) = (0, nil, nil, []) }
                 return state.logged != nil
@@ -105,6 +105,7 @@ final class StatusWatch: NodeComponent {
             if wasLogged { self.log.info("joined the cluster", [:]) }
             return
         }
+        self.start()
         self.report()
         let mustProbe = self.state.withLock { state in
             state.failedChecks += 1

@@ -49,6 +49,22 @@ import Testing
 
     private func makeLoop() -> EventLoop { EventLoop(name: "loop", host: self.host) }
 
+    @Test("Periodic timers are due at the next multiple of their interval", arguments: [-200, -1, 0, 199] as [Int64])
+    func multiples(startMs: Int64) {
+        let zero = Instant(nanoseconds: 0)
+        self.host.now = zero + .milliseconds(startMs)
+        let (loop, journal) = (self.makeLoop(), self.journal)
+        loop.execute { _ = loop.schedule(atMultipleOf: .milliseconds(200)) { journal.lines.append("fired") } }
+        _ = loop.turn()
+        let due = startMs < 0 ? zero : zero + .milliseconds(200)
+        self.host.now = due - .microseconds(1)
+        _ = loop.turn()
+        #expect(journal.lines == [])
+        self.host.now = due
+        _ = loop.turn()
+        #expect(journal.lines == ["fired"])
+    }
+
     @Test("File calls are forbidden only during a turn, unless the loop may sleep", arguments: [false, true])
     func fileCalls(maySleep: Bool) {
         let (loop, journal) = (self.makeLoop(), self.journal)
