@@ -41,6 +41,21 @@ import Testing
         #expect((try #require(test.node?.quorum.logEndOffset) > end) == writes)
     }
 
+    @Test(
+        "An idle controller leaves out most no-op records if it probes the disk of its metadata log",
+        arguments: [
+            ([:], 2), (["metadata.log.dir": "/quorum"], 20), (["metadata.max.idle.interval.ms": "500"], 20),
+            (["apus.failover.silence.ms": "2000"], 20),
+        ] as [([String: String], Int64)])
+    func skippedNoOps(settings: [String: String], count: Int64) throws {
+        let test = try self.serving(settings)
+        _ = test.machine.run(for: .seconds(5)) { false }
+        let start = try #require(test.node?.quorum.logEndOffset).rawValue
+        _ = test.machine.run(for: .seconds(10)) { false }
+        let end = try #require(test.node?.quorum.logEndOffset).rawValue
+        #expect((count - 1...count + 1).contains(end - start))
+    }
+
     @Test("metadata.log.dir holds the metadata log and no replicas")
     func directory() throws {
         let test = try self.serving(["metadata.log.dir": "/quorum"])
