@@ -73,18 +73,10 @@ extension Controller {
         } else if !self.image.bin.isEmpty, self.schedule.binDeadline <= now {
             let isComplete = draft.sweepBin(time: time)
             self.schedule.sweptBin(now: now, isComplete: isComplete)
-        } else if self.schedule.idleDeadline <= now, !self.skipNoOp(now: now) {
+        } else if self.schedule.idleDeadline <= now {
             draft.append(.noOp(NoOpRecord()))
         }
         return self.finish(draft, verdict.map { [$0] } ?? [], now: now, isAtomic: false)
-    }
-
-    /// A no-op record finds the hung disk of an idle node. The probes of brokers do that as soon, and cost much less.
-    private mutating func skipNoOp(now: Instant) -> Bool {
-        guard self.configuration.skipsNoOps, self.image.brokers[self.configuration.nodeID] != nil,
-            self.judge.areMetadataLogsProbed(self.image, within: self.configuration.idleIntervalMax, now: now)
-        else { return false }
-        return self.schedule.skipNoOp(now: now)
     }
 
     /// Ends a command: records that the log is not idle, and returns the records.

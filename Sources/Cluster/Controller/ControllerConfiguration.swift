@@ -32,8 +32,6 @@ package struct ControllerConfiguration: Sendable {
     package var failoverThreshold: Threshold?
     /// `metadata.max.idle.interval.ms`: the interval of no-op records in an idle log; zero for none.
     package var idleIntervalMax: Interval = .milliseconds(500)
-    /// Whether most of them are left out while the probes of all nodes succeed. False if that config is set.
-    package var skipsNoOps = true
     /// `auto.leader.rebalance.enable`.
     package var isLeaderBalancingEnabled = true
     /// `leader.imbalance.check.interval.seconds`.

@@ -7,8 +7,6 @@ struct Schedule: Sendable {
     private let uncleanElectionInterval: Interval
     private let tokenSweepInterval: Interval
     private(set) var idleDeadline: Instant
-    /// The no-op records that were left out since the last write.
-    private var skippedCount = 0
     private(set) var balanceDeadline: Instant
     private(set) var uncleanElectionDeadline: Instant
     private(set) var tokenSweepDeadline: Instant
@@ -41,25 +39,7 @@ struct Schedule: Sendable {
 
     /// Records were written, so the log is not idle.
     mutating func wrote(now: Instant) {
-        self.skippedCount = 0
         if let idleInterval { self.idleDeadline = now + idleInterval }
-    }
-
-    /// Every tenth no-op record is written in any case: a probe does not use the log's own files, and some cleanups wait
-    /// for a later offset.
-    private static let skippedCountMax = 9
-
-    /// Leaves out the no-op record that is due. Returns false if it must be written.
-    mutating func skipNoOp(now: Instant) -> Bool {
-        guard let idleInterval, self.skippedCount < Self.skippedCountMax else { return false }
-        self.skippedCount += 1
-        self.idleDeadline = now + idleInterval
-        return true
-    }
-
-    /// A no-op record that was left out is due again.
-    mutating func resumeNoOps() {
-        if self.skippedCount > 0 { self.idleDeadline = Instant(nanoseconds: .min) }
     }
 
     /// - Parameter isComplete: false if there is more to do immediately.

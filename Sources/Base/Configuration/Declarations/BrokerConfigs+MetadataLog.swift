@@ -24,8 +24,7 @@ extension BrokerConfigs {
             "The age above which old metadata segments and snapshots are deleted."),
         ConfigKey(
             "metadata.max.idle.interval.ms", .int, "500", valid: .atLeast(0), .low,
-            "How often an idle active controller writes a no-op record; 0 disables it. If this config is not set, nine of ten "
-                + "are left out while all nodes are brokers that probe the disk of their metadata log."),
+            "How often an idle active controller writes a no-op record; 0 disables it."),
         ConfigKey(
             "internal.metadata.delete.delay.millis", .long, "60000", .low, isInternal: true,
             "How long a deleted metadata segment stays on disk."),

@@ -6,8 +6,7 @@ package import Metadata
 extension Controller {
     /// Takes the report of a broker. Returns nil if it has no use.
     package mutating func receive(_ report: LivenessReport, now: Instant) -> LivenessAnswer? {
-        if report.probedOffset != self.image.lastOffset { self.schedule.resumeNoOps() }
-        return self.judge.receive(report, image: self.image, now: now)
+        self.judge.receive(report, image: self.image, now: now)
     }
 
     /// `apus.failover.silence.ms` has changed; nil switches the early failover off.

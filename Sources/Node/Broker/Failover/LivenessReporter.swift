@@ -78,8 +78,6 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         self.watch = BrokerWatch(
             threshold: Threshold(.zero), directoryCount: store.directories.count, loopCount: threads.count,
             now: platform.clock.monotonic)
-        let metadataPath = replication.configuration.metadataLog.directory
-        self.watch.metadataDirectory = store.directories.firstIndex { $0.directory.path == metadataPath }
         calls.serve(.beat) { [weak self] _, reply in
             guard let self else { return reply(.failure(.stopping)) }
             let now = self.platform.clock.monotonic
@@ -170,19 +168,12 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
                 self.update { $0.witnessAnswered(replacedAsOf: offset) }
             }
         case .flush(let index):
-            let doubt = self.loop.schedule(after: self.watch.threshold.probePatience) { [weak self] in
-                self?.watch.doubt(directory: index)
-                self?.report()
-            }
             self.platform.diskProbes.submit {
                 self.disks.began(.probe, in: index)
-                let works = self.store.directories[index].directory.probe()
+                self.store.directories[index].directory.probe()
                 self.disks.ended(.probe, in: index)
                 let end = self.platform.clock.monotonic
-                self.loop.execute {
-                    if works { self.loop.cancel(doubt) }
-                    self.watch.flushed(directory: index, works: works, now: end)
-                }
+                self.update { $0.flushed(directory: index, now: end) }
             }
         case .ping(let index):
             let execute = self.threads[index]

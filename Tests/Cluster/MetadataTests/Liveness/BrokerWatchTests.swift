@@ -77,7 +77,7 @@ struct BrokerWatchTests {
         #expect(self.tick() == [.ping(loop: 0)])
         self.tick(3)
         #expect([self.report.flushWait, self.report.loopStall] == [.milliseconds(1200), .milliseconds(600)])
-        self.watch.flushed(directory: 0, works: true, now: self.now)
+        self.watch.flushed(directory: 0, now: self.now)
         self.watch.turned(loop: 0)
         #expect([self.report.flushWait, self.report.loopStall] == [.zero, .zero])
         #expect([self.report.flushTime, self.report.flushPeak] == [.milliseconds(1200), .milliseconds(1200)])
@@ -91,36 +91,13 @@ struct BrokerWatchTests {
         #expect(self.watch.isFlushLate)
         self.watch.controllerAnswered(LivenessAnswer(asksAboutStore: false))
         #expect(self.watch.isFlushLate)
-        self.watch.flushed(directory: 0, works: true, now: self.now)
+        self.watch.flushed(directory: 0, now: self.now)
         #expect(!self.watch.isFlushLate)
     }
 
     @Test("A witness does not pass on a report that may be old", arguments: [500, 501] as [Int64])
     func lateRelay(ageMs: Int64) {
         #expect(self.watch.relaysReport(calledAt: self.now, now: self.now + .milliseconds(ageMs)) == (ageMs == 500))
-    }
-
-    @Test("A broker vouches for its metadata log only while the probes of that disk succeed at once")
-    mutating func vouching() {
-        self.watch.appliedOffset = 10
-        self.probe(works: true, milliseconds: 1)
-        #expect(self.report.probedOffset == .unknown)
-        self.watch.metadataDirectory = 0
-        #expect(self.report.probedOffset == 10)
-        self.watch.doubt(directory: 0)
-        #expect(self.report.probedOffset == .unknown)
-        self.probe(works: true, milliseconds: 99)
-        #expect(self.report.probedOffset == 10)
-        self.probe(works: false, milliseconds: 1)
-        #expect(self.report.probedOffset == .unknown)
-        self.probe(works: true, milliseconds: 100)
-        #expect(self.report.probedOffset == .unknown)
-    }
-
-    private mutating func probe(works: Bool, milliseconds: Int64) {
-        #expect(self.tick().contains(.flush(directory: 0)))
-        self.watch.flushed(directory: 0, works: works, now: self.now + .milliseconds(milliseconds))
-        #expect(!self.tick().contains(.flush(directory: 0)))
     }
 
     @Test("A directory that is offline may hang")
@@ -163,7 +140,7 @@ struct BrokerWatchTests {
         #expect(Array(self.tick().prefix(2)) == [.askWitness(2), .askWitness(3)])
         // A witness can be behind the others.
         for offset: Offset in [.unknown, 20, .unknown, 30] { self.watch.witnessAnswered(replacedAsOf: offset) }
-        self.watch.flushed(directory: 0, works: true, now: self.now)
+        self.watch.flushed(directory: 0, now: self.now)
         #expect(self.watch.missesReplacement)
         self.watch.appliedOffset = 20
         #expect(!self.watch.missesReplacement)

@@ -30,30 +30,14 @@ import Testing
 
     @Test(
         "An idle controller writes as often as metadata.max.idle.interval.ms says",
-        arguments: [("500", true), ("0", false)])
-    func idleInterval(
-        interval: String, writes: Bool
-    ) throws {
-        let test = try self.serving(["metadata.max.idle.interval.ms": interval])
+        arguments: [(nil, 9...11), ("1000", 4...6), ("0", 0...0)] as [(String?, ClosedRange<Int64>)])
+    func idleInterval(interval: String?, counts: ClosedRange<Int64>) throws {
+        let test = try self.serving(interval.map { ["metadata.max.idle.interval.ms": $0] } ?? [:])
         _ = test.machine.run(for: .seconds(2)) { false }
+        let start = try #require(test.node?.quorum.logEndOffset)
+        _ = test.machine.run(for: .seconds(5)) { false }
         let end = try #require(test.node?.quorum.logEndOffset)
-        _ = test.machine.run(for: .seconds(5)) { false }
-        #expect((try #require(test.node?.quorum.logEndOffset) > end) == writes)
-    }
-
-    @Test(
-        "An idle controller leaves out most no-op records if it probes the disk of its metadata log",
-        arguments: [
-            ([:], 2), (["metadata.log.dir": "/quorum"], 20), (["metadata.max.idle.interval.ms": "500"], 20),
-            (["apus.failover.silence.ms": "2000"], 20),
-        ] as [([String: String], Int64)])
-    func skippedNoOps(settings: [String: String], count: Int64) throws {
-        let test = try self.serving(settings)
-        _ = test.machine.run(for: .seconds(5)) { false }
-        let start = try #require(test.node?.quorum.logEndOffset).rawValue
-        _ = test.machine.run(for: .seconds(10)) { false }
-        let end = try #require(test.node?.quorum.logEndOffset).rawValue
-        #expect((count - 1...count + 1).contains(end - start))
+        #expect(counts.contains(end.rawValue - start.rawValue))
     }
 
     @Test("metadata.log.dir holds the metadata log and no replicas")

@@ -77,16 +77,13 @@ package final class LogDirectory: Sendable {
     }
 
     /// Overwrites one byte of a file and flushes it, to find a disk that hangs. Nothing reads the file.
-    ///
-    /// - Returns: false if the disk reports an error. The logs find out what is wrong with it.
-    package func probe() -> Bool {
+    package func probe() {
         do throws(FileSystemError) {
             let file = try self.fileSystem.open("\(self.path)/\(Self.probeName)", .createIfAbsent)
             try file.write([0], at: 0)
             try file.synchronize()
-            return true
         } catch {
-            return false
+            // A disk that reports an error does not hang. The logs find out what else is wrong with it.
         }
     }
 

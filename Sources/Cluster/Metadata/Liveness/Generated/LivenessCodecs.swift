@@ -17,7 +17,6 @@ extension LivenessReport: ReportPart {
         self.isStoreConfirmed = try Bool(from: &reader)
         self.peers = try [Peer](from: &reader)
         self.beat = try reader.tagged("LivenessReport.0", or: 0 as Int64)
-        self.probedOffset = try reader.tagged("LivenessReport.1", or: .unknown as Offset)
     }
     package func encode(into writer: inout PartWriter) {
         writer.put(fixed: self.broker as NodeID)
@@ -32,7 +31,6 @@ extension LivenessReport: ReportPart {
         (self.isStoreConfirmed as Bool).encode(into: &writer)
         (self.peers as [Peer]).encode(into: &writer)
         writer.put(self.beat as Int64, tagged: "LivenessReport.0")
-        writer.put(self.probedOffset as Offset, tagged: "LivenessReport.1")
     }
 }
 

@@ -106,16 +106,6 @@ package struct FailoverJudge: Sendable {
         return !isNeeded()
     }
 
-    /// Whether every node has all of the metadata, and would report within `time` that its disk fails or hangs.
-    package func areMetadataLogsProbed(_ image: MetadataImage, within time: Interval, now: Instant) -> Bool {
-        image.controllers.keys.allSatisfy { image.brokers[$0] != nil }
-            && image.brokers.values.allSatisfy { broker in
-                guard let latest = self.testimony(of: broker.id, epoch: broker.epoch) else { return false }
-                return latest.isFresh(at: now) && latest.report.probedOffset == image.lastOffset
-                    && latest.report.threshold.half <= time
-            }
-    }
-
     private func testimony(of id: NodeID, epoch: BrokerEpoch) -> Testimony? {
         self.testimonies[id].flatMap { $0.report.epoch == epoch ? $0 : nil }
     }

@@ -36,8 +36,6 @@ package struct LivenessReport: Equatable, Sendable {
     package var peers: [Peer] = []
     /// Orders the reports of one process.
     package var beat: Int64 = 0
-    /// The last offset of its metadata, if the disk of its metadata log passes the probes; else unknown.
-    package var probedOffset = Offset.unknown
 }
 
 /// The controller's answer to a `LivenessReport`.

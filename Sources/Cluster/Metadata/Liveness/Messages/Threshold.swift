@@ -11,9 +11,6 @@ package struct Threshold: Hashable, Comparable, Sendable {
     /// The time between two calls of a witness, and between two reports.
     package var beat: Interval { self.times(1, over: 5) }
 
-    /// A probe that takes longer does not vouch for its disk. With the two beats between probes, that is `half`.
-    package var probePatience: Interval { self.times(1, over: 10) }
-
     var half: Interval { self.times(1, over: 2) }
 
     package func times(_ factor: Int64, over divisor: Int64 = 1) -> Interval {

@@ -10,8 +10,7 @@ package struct BrokerWatch: Sendable {
         case call(NodeID, BrokerEpoch)
         /// Ask a witness whether this broker was replaced, and pass its answer to `witnessAnswered`.
         case askWitness(NodeID)
-        /// Write to a log directory and flush, then call `flushed`. Unless it succeeds within `Threshold.probePatience`, call
-        /// `doubt` at that time, and send a report.
+        /// Write to a log directory and flush, then call `flushed`.
         case flush(directory: Int)
         /// Run a task on an event loop, then call `turned`.
         case ping(loop: Int)
@@ -23,7 +22,6 @@ package struct BrokerWatch: Sendable {
         /// The probe under way: its start, and its age in ticks.
         var probe: (start: Instant, age: Interval)?
         var latest = Interval.zero
-        var isSound = false
         var isOffline = false
     }
 
@@ -31,8 +29,6 @@ package struct BrokerWatch: Sendable {
     package var peers = PeerWatch()
     /// The last offset of this broker's metadata.
     package var appliedOffset = Offset.unknown
-    /// The log directory that also has the metadata log, if any.
-    package var metadataDirectory: Int?
 
     private var lastTick: Instant
     private var tickCount = 0
@@ -47,8 +43,7 @@ package struct BrokerWatch: Sendable {
     /// The offset of a witness's metadata that shows the replacement of this broker.
     private var replacedAsOf = Offset.unknown
 
-    private static let ticksPerProbe = 2
-    private static let ticksPerStoreProbe = 3
+    private static let ticksPerProbe = 3
     private static let ticksPerPeriod = 50
 
     package init(threshold: Threshold, directoryCount: Int, loopCount: Int, now: Instant) {
@@ -70,7 +65,6 @@ package struct BrokerWatch: Sendable {
         self.controllerSilence = self.controllerSilence.map { $0 + step }
         var effects = self.peers.advance(by: step).map { Effect.call($0.id, $0.epoch) }
         let isProbeDue = self.tickCount % Self.ticksPerProbe == 0
-        let mayAskStore = self.tickCount % Self.ticksPerStoreProbe == 0
         if self.tickCount % Self.ticksPerPeriod == 0 { self.peaks = (.zero, self.peaks.current) }
         self.tickCount += 1
         for index in self.directories.indices where !self.directories[index].isOffline {
@@ -91,20 +85,18 @@ package struct BrokerWatch: Sendable {
                 effects.append(.ping(loop: index))
             }
         }
-        if self.store.advance(by: step, isDoubted: doubtsStore, mayAsk: mayAskStore) { effects.append(.askStore) }
+        if self.store.advance(by: step, isDoubted: doubtsStore, mayAsk: isProbeDue) { effects.append(.askStore) }
         return effects
     }
 
     /// A probe has ended. A disk that answers with an error does not hang.
-    package mutating func flushed(directory: Int, works: Bool, now: Instant) {
+    package mutating func flushed(directory: Int, now: Instant) {
         guard let probe = self.directories[directory].probe else { return }
         precondition(!self.directories[directory].isOffline, "an offline directory was probed")
         let time = min(now - probe.start, probe.age + self.threshold.beat)
-        self.directories[directory] = Directory(latest: time, isSound: works && time < self.threshold.probePatience)
+        self.directories[directory] = Directory(latest: time)
         self.peaks.current = max(self.peaks.current, time)
     }
-
-    package mutating func doubt(directory: Int) { self.directories[directory].isSound = false }
 
     /// A directory has failed. It serves no partition any more, so it may hang.
     package mutating func tookOffline(directory: Int) { self.directories[directory] = Directory(isOffline: true) }
@@ -159,9 +151,6 @@ package struct BrokerWatch: Sendable {
         report.isStoreConfirmed = self.store.worked(within: self.threshold.times(3, over: 2))
         report.peers = self.peers.peers
         report.beat = Int64(self.tickCount)
-        if let index = self.metadataDirectory, self.directories[index].isSound {
-            report.probedOffset = self.appliedOffset
-        }
         return report
     }
 

@@ -23,7 +23,6 @@ extension ControllerConfiguration {
         self.disconnectGrace = configuration.liveness.disconnectFencing
         self.failoverThreshold = FailoverConfiguration(configuration.layers).brokerSilence.map(Threshold.init)
         self.idleIntervalMax = configuration.metadataLog.idleIntervalMax ?? .zero
-        self.skipsNoOps = !configuration.isSet("metadata.max.idle.interval.ms")
         self.isLeaderBalancingEnabled = topics.autoLeaderRebalanceEnable
         self.leaderImbalanceCheckInterval = topics.leaderImbalanceCheckInterval
         self.uncleanElectionInterval = topics.uncleanElectionInterval
