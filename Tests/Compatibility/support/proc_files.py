@@ -15,19 +15,20 @@ def cpu_seconds(pid):
     return time.clock_gettime(~pid << 3 | 2)
 
 
-def thread_names(pid):
-    names = []
+def thread_files(pid: int, name: str) -> list[str]:
+    """The text of this file for each thread."""
+    texts = []
     for thread in Path(f"/proc/{pid}/task").iterdir():
         # The thread may have ended.
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            names.append((thread / "comm").read_text().rstrip("\n"))
-    return names
+            texts.append((thread / name).read_text())
+    return texts
+
+
+def thread_names(pid: int) -> list[str]:
+    return [text.rstrip("\n") for text in thread_files(pid, "comm")]
 
 
 def is_asleep(pid: int) -> bool:
-    """Whether no thread runs, or waits for a processor or a disk."""
-    for thread in Path(f"/proc/{pid}/task").iterdir():
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            if (thread / "stat").read_text().rpartition(")")[2].split()[0] != "S":
-                return False
-    return True
+    """Whether no thread is running, or waiting for a processor or a disk."""
+    return all(text.rpartition(")")[2].split()[0] == "S" for text in thread_files(pid, "stat"))
