@@ -37,7 +37,7 @@ public struct Instant: Hashable, Comparable, Sendable {
     }
 
     /// The latest multiple of `step`, which must be positive, that is not after this instant.
-    public func roundedDown(to step: Interval) -> Instant {
+    package func roundedDown(to step: Interval) -> Instant {
         let rest = self.nanoseconds % step.nanoseconds
         return self - Interval(nanoseconds: rest < 0 ? rest + step.nanoseconds : rest)
     }

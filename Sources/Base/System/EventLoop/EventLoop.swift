@@ -414,7 +414,8 @@ extension EventLoop {
 
     /// Runs `action` on the loop at the next multiple of `interval` on the clock. Only on the loop.
     ///
-    /// Periodic work shares its wake-ups this way. On an idle node, a wake-up with cold caches costs more than the work.
+    /// The wait can be much shorter than `interval`. Periodic work shares its wake-ups this way: on an idle node, a
+    /// wake-up costs more than the work.
     package func schedule(atMultipleOf interval: Interval, _ action: @escaping () -> Void) -> TimerID {
         self.schedule(at: self.now.roundedDown(to: interval) + interval, action)
     }

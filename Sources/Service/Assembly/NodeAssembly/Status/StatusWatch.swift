@@ -105,6 +105,7 @@ final class StatusWatch: NodeComponent {
             if wasLogged { self.log.info("joined the cluster", [:]) }
             return
         }
+        // Failed checks are a full interval apart, because their number decides when to warn.
         self.start()
         self.report()
         let mustProbe = self.state.withLock { state in
