@@ -419,6 +419,14 @@ extension EventLoop {
         self.schedule(at: self.now + interval, action)
     }
 
+    /// Runs `action` on the loop at the next multiple of `interval` on the clock. Only on the loop.
+    ///
+    /// The wait can be much shorter than `interval`. Periodic work shares its wake-ups this way: on an idle node, a
+    /// wake-up costs more than the work.
+    package func schedule(atMultipleOf interval: Interval, _ action: @escaping () -> Void) -> TimerID {
+        self.schedule(at: self.now.roundedDown(to: interval) + interval, action)
+    }
+
     /// Does nothing if the timer has fired. Only on the loop.
     package func cancel(_ timer: TimerID) {
         self.assertInEventLoop()
