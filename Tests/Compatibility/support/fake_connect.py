@@ -68,8 +68,8 @@ class FakeWorker(http.server.ThreadingHTTPServer):
     Each of the next changes takes one of `faults`: "rebalance" and "expected rebalance" refuse it,
     "timeout" and "silence" hide its success."""
 
-    def __init__(self, password=None):
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, password=None, port=0):
+        super().__init__(("127.0.0.1", port), Handler)
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.login = password and "Basic " + base64.b64encode(f"apus:{password}".encode()).decode()
         self.lock = threading.Lock()
