@@ -9,6 +9,32 @@ extension String {
         }
         return String(String.UnicodeScalarView(scalars))
     }
+
+    /// The text for one line of a terminal. Control characters, line breaks and changes of the direction of writing are
+    /// escaped as in JSON, so that names cannot move the cursor or forge lines, and JSON keeps its meaning.
+    package var printable: String { self.escaping(keepsLineFeeds: false) }
+
+    /// The same, but line feeds remain.
+    package var printableLines: String { self.escaping(keepsLineFeeds: true) }
+
+    private func escaping(keepsLineFeeds: Bool) -> String {
+        func isEscaped(_ scalar: Unicode.Scalar) -> Bool { scalar.controlsTerminal && !(keepsLineFeeds && scalar == "\n") }
+        guard self.unicodeScalars.contains(where: isEscaped) else { return self }
+        var result = ""
+        for scalar in self.unicodeScalars {
+            guard isEscaped(scalar) else {
+                result.unicodeScalars.append(scalar)
+                continue
+            }
+            switch scalar {
+            case "\n": result += "\\n"
+            case "\r": result += "\\r"
+            case "\t": result += "\\t"
+            default: result += "\\u" + scalar.value.padded(to: 4, radix: 16)
+            }
+        }
+        return result
+    }
 }
 
 extension Unicode.Scalar {

@@ -4,18 +4,23 @@ import Core
 
 /// The result of a command in the JSON of the management API, so that scripts read the same keys from both.
 struct APIView {
-    let json: JSONValue
+    /// Only `--json` needs it.
+    private let makeJSON: () -> JSONValue
 
     /// A response that `RouteCall` has received, or a part of it.
     init(_ response: JSONValue) {
-        self.json = response
+        self.makeJSON = { response }
     }
 
     /// A value that the command has found with Kafka's requests, written by the `Output` of its route.
     init<Value>(_ value: Value, as output: Output<Value>) {
-        guard let json = JSONValue(output.bytes(value)) else { preconditionFailure("an Output writes valid JSON") }
-        self.json = json
+        self.makeJSON = {
+            guard let json = JSONValue(output.bytes(value)) else { preconditionFailure("an Output writes valid JSON") }
+            return json
+        }
     }
+
+    var json: JSONValue { self.makeJSON() }
 
     /// Prints the JSON with `--json`, and otherwise `text`, which has its own line breaks.
     func print(or text: @autoclosure () -> String, _ parsed: ParsedCommand, _ terminal: Terminal) {

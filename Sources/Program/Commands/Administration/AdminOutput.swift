@@ -46,8 +46,11 @@ enum AdminOutput {
     }
 
     /// Prints `json` with `--json`, otherwise `lines`.
-    static func show(_ json: JSONValue, or lines: [String], _ parsed: ParsedCommand, _ terminal: Terminal) {
-        for line in parsed.has("--json") ? [json.text] : lines { terminal.line(line) }
+    static func show(
+        _ json: @autoclosure () -> JSONValue, or lines: @autoclosure () -> [String], _ parsed: ParsedCommand,
+        _ terminal: Terminal
+    ) {
+        terminal.lines(parsed.has("--json") ? [json().text] : lines())
     }
 
     // MARK: JSON

@@ -194,7 +194,7 @@ enum OffsetReset {
             let entries = rows.map {
                 OffsetFile.Entry(group: $0.group, partition: $0.row.partition, offset: $0.row.new)
             }
-            for entry in entries { terminal.line(entry.line) }
+            terminal.lines(entries.map { $0.line })
             return
         }
         if parsed.has("--json") {

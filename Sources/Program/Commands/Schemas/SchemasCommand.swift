@@ -67,7 +67,7 @@ enum SchemasCommand {
 
     /// Prints the JSON with `--json`, and otherwise the lines.
     static func finish(_ json: ExactJSON, _ lines: [String], _ parsed: ParsedCommand, _ terminal: Terminal) {
-        for line in parsed.has("--json") ? [json.compact] : lines.map(\.printable) { terminal.line(line) }
+        terminal.lines(parsed.has("--json") ? [json.compact] : lines)
     }
 
     private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {

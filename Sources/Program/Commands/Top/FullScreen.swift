@@ -1,4 +1,5 @@
 import Configuration
+import Core
 import Glibc
 
 /// A line of a full screen.

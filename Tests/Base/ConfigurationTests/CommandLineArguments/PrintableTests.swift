@@ -1,4 +1,5 @@
 import Configuration
+import Core
 import Synchronization
 import Testing
 
@@ -20,6 +21,8 @@ struct PrintableTests {
     @Test("lines, errors and progress contain no control characters")
     func lines() {
         #expect(self.written { $0.line(Self.name) } == Self.escaped + "\n")
+        #expect(self.written { $0.lines([Self.name, "b"]) } == Self.escaped + "\nb\n")
+        #expect(self.written { $0.lines([]) } == "")
         #expect(self.written { $0.complain(Self.name) } == Self.escaped + "\n")
         #expect(self.written { $0.progress(Self.name) } == "\r\u{1b}[K" + Self.escaped)
         #expect(self.written { $0.write("a\u{1b}\nb\n") } == "a\\u001b\nb\n")

@@ -1,3 +1,5 @@
+import Core
+
 /// The output of a command. All text is made `printable`, because it may contain names that other users chose.
 package struct Terminal: Sendable {
     private let output: @Sendable ([UInt8]) -> Void
@@ -23,6 +25,12 @@ package struct Terminal: Sendable {
     /// Writes a line of results. A line break in `text` is escaped.
     package func line(_ text: String) {
         self.write(Array("\(text.printable)\n".utf8))
+    }
+
+    /// The same for several lines, with one write.
+    package func lines(_ texts: [String]) {
+        guard !texts.isEmpty else { return }
+        self.write(Array("\(texts.map { $0.printable }.joined(separator: "\n"))\n".utf8))
     }
 
     /// Writes lines of results without adding a newline. Line feeds remain, so names in `text` must be `printable`
