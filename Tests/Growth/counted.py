@@ -21,6 +21,7 @@ from messages import Connection
 from proc_files import cpu_seconds
 from rows import full_path
 from secured import AUTHORIZER, PLAIN, SECRETS, jaas
+from share_groups import REJECT, Session, topic_id
 from wire import lead_or_none
 
 # The ports of a node, after its first.
@@ -76,7 +77,8 @@ class CountedCluster:
             AUTHORIZER, "super.users=User:admin;User:ANONYMOUS", "delegation.token.secret.key=t0ken-s3cret",
             *(f"{topic}.{config}=1" for topic in internal for config in ("replication.factor", "num.partitions")),
             "transaction.state.log.min.isr=1", "share.coordinator.state.topic.min.isr=1", "group.initial.rebalance.delay.ms=0",
-            "apus.schema.registry.enable=true", f"apus.mirror.credentials.dir={self.folder}/sources",
+            "default.replication.factor=1", "apus.schema.registry.enable=true",
+            f"apus.mirror.credentials.dir={self.folder}/sources",
             f"apus.alert.allowed.urls={worker}", f"apus.connect.allowed.urls={worker}",
             *([] if name == "copy" else [f"apus.cloud.store={self.folder}/store"]),
         ]
@@ -125,6 +127,8 @@ class CountedCluster:
             case ["erase", name]:
                 shutil.rmtree(self.folder / name)
                 return True, ""
+            case ["reject", name, count]:
+                return self.reject(name, int(count))
             case ["kafka", name, rest]:
                 version, fields = rest.split(" ", 1)
                 with Connection(self.port) as connection:
@@ -157,6 +161,17 @@ class CountedCluster:
                                                 stdout=output, stderr=output))
             output.seek(0)
             return status == 0, output.read()
+
+    def reject(self, name: str, count: int) -> tuple[bool, str]:
+        """Makes dead letters of the jobs that the share group `name` has in the topic with that name."""
+        with Connection(self.port) as connection:
+            connection.ask("ShareGroupHeartbeat", 1, GroupId=name, MemberId="m", SubscribedTopicNames=[name])
+        session = Session(self.port, name, topic_id(self, name), "m")
+        with session.connection:
+            errors, jobs = session.fetch(count, is_exact=True, wait=200)
+            if jobs:
+                errors, _ = session.ask("ShareAcknowledge", [(min(jobs), max(jobs), [REJECT])])
+        return count - 1 in jobs and not errors, f"errors {errors}, {len(jobs)} jobs"
 
     def request(self, method: str, target: str, body: str) -> tuple[bool, str]:
         path = full_path(target)

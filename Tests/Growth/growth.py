@@ -32,7 +32,7 @@ class Walk:
         records = size * RECORDS_PER_ITEM
         self.values: dict[str, object] = {
             "n": size, "records": records, "lines": "".join(f'{{"n":{number}}}\n' for number in range(records)),
-            "folder": cluster.folder, "copy": f"127.0.0.1:{cluster.port + NODES['copy']}",
+            "cluster_id": "q1Sh-9_ISia_zwGINzRvyQ", "folder": cluster.folder, "copy": f"127.0.0.1:{cluster.port + NODES['copy']}",
             "monitoring": f"127.0.0.1:{cluster.port + MONITORING}", "worker": f"http://127.0.0.1:{cluster.port + WORKER}"}
 
     def run(self, rows: list[Row]) -> None:
@@ -62,7 +62,7 @@ class Walk:
                 sys.exit(f"budgets.txt:{row.line}: {text[:200]} {'succeeds' if succeeds else 'fails'} with {self.size} items; "
                          f"see {self.cluster.folder}\n{output[-2000:]}")
             time.sleep(0.2)
-        self.values |= dict(re.findall(r'"(id|guid|cluster_id)": ?"?([\w-]+)', output[:2000]))
+        self.values |= dict(re.findall(r'"(id|guid)": ?"?([\w-]+)', output))
 
 
 @contextlib.contextmanager
