@@ -30,10 +30,8 @@ final class DiskRead: Sendable {
         var reply: FetchReply
     }
 
-    /// The connection reads further records while it sends them.
-    private static let copiedBytesMax = 1 << 20
-    /// More than the default size of a response to a follower.
-    private static let lateBytesMax = 16 << 20
+    /// More than the default size of a response to a follower. The connection reads further records while it sends them.
+    private static let copiedBytesMax = 16 << 20
 
     let queue: ReadQueue
     /// Fires when there are `results`.
@@ -56,7 +54,7 @@ final class DiskRead: Sendable {
         self.share = share
         self.usesTLS = usesTLS
         self.loadsPages = loadsPages
-        self.lateByteCount = min(Self.lateBytesMax, parts.reduce(0) { $0 + $1.reply.byteCount })
+        self.lateByteCount = min(Self.copiedBytesMax, parts.reduce(0) { $0 + $1.reply.byteCount })
     }
 
     /// Whether records of this size are better copied than sent with `sendfile`.
@@ -88,7 +86,7 @@ final class DiskRead: Sendable {
         for index in parts.indices {
             parts[index].reply.convertRecords(within: self.share)
             parts[index].reply.locateRecords()
-            if Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) {
+            if Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) || parts[index].reply.records.isCold {
                 copyRecords(at: index, bytesMax: Self.copiedBytesMax, share: self.share)
             }
             parts[index].reply.findRecords()

@@ -10,8 +10,8 @@ package struct FetchReply: Sendable {
     package var lastStableOffset: Offset = .unknown
     package var logStartOffset: Offset = .unknown
     package var records = ReplyRecords.none
-    /// Where the records are in the local log; nil if they are not from there.
-    fileprivate(set) var stored: (position: LogPosition, byteCount: Int)?
+    /// Where the read began in the local log; nil if they are not from there.
+    private var position: LogPosition?
     /// Nil unless the records may be in a file.
     fileprivate var check: RecordCheck?
     /// Whether the error stands for damage that is about to be repaired.
@@ -48,7 +48,7 @@ package struct FetchReply: Sendable {
             let isTrusted = region.owner.isInMemory || self.check?.isNeeded(for: region) == false
             self.records = isTrusted ? .file(region) : .unchecked(region)
         }
-        self.stored = (read.position, self.records.count)
+        self.position = read.position
         self.availableBytes = read.availableBytes
         if self.abortedTransactions != nil {
             self.abortedTransactions = read.isFirstBatchIncomplete ? nil : read.abortedTransactions
@@ -102,11 +102,10 @@ package struct FetchReply: Sendable {
 
     private mutating func takeIntactPart(of region: FileRegion) throws(LogError) {
         var intact = region
-        if let check = self.check, let position = self.stored?.position, check.isNeeded(for: region) {
+        if let check = self.check, let position = self.position, check.isNeeded(for: region) {
             intact = try check.read.intactPart(of: region, at: position)
         }
         self.records = .file(intact)
-        self.stored?.byteCount = intact.count
     }
 
     /// A reader that meets damage gets an error after which it retries, until a repair has failed.
@@ -130,7 +129,7 @@ package struct FetchReply: Sendable {
     package mutating func takeRecords(of earlier: FetchReply) {
         self.error = earlier.error
         self.records = earlier.records
-        self.stored = earlier.stored
+        self.position = earlier.position
         self.check = earlier.check
         self.abortedTransactions = earlier.abortedTransactions
         self.availableBytes = earlier.availableBytes
@@ -139,7 +138,7 @@ package struct FetchReply: Sendable {
     /// Leaves the records to a later fetch.
     package mutating func leaveOutRecords() {
         self.records = .none
-        self.stored = nil
+        self.position = nil
         self.abortedTransactions?.removeAll()
     }
 
@@ -153,8 +152,6 @@ package struct FetchReply: Sendable {
     package mutating func keepRecords(at positions: Range<Int>) {
         guard case .file(let region) = self.records else { return }
         self.records = .file(region[positions])
-        self.stored?.position.positionInSegment += positions.lowerBound
-        self.stored?.byteCount = positions.count
     }
 
     package static func refusal(_ error: ErrorCode) -> FetchReply {
@@ -180,7 +177,7 @@ package struct FetchBudget {
     package var bytesMax: Int
     /// The first batch is returned completely, even if it is larger than the limit. Otherwise the reply has no records then.
     package var minOneBatch: Bool
-    /// The time of the read, which spares it the check of a `FreshTail`; nil to have all records checked.
+    /// The time of the read, which spares fresh records their check; nil to have all records checked.
     package var time: Timestamp?
 
     package init(bytesMax: Int, minOneBatch: Bool, time: Timestamp? = nil) {
@@ -200,7 +197,7 @@ extension Partition {
             state.approachSourceStart(effects: &effects)
             var reply = state.reply(to: decision, of: self, from: fetch.fetchOffset, budget: budget)
             reply.mayLinger = state.lingerStart.map { $0 <= fetch.fetchOffset } == true && !reply.records.needsDisk
-            state.announced.isPostponed = false
+            state.followerRead(reply, from: fetch.fetchOffset)
             if reply.error == .offsetMovedToTieredStorage { state.agreement.skipping.sentToStore(fetch.replicaID) }
             return reply
         }
@@ -209,11 +206,12 @@ extension Partition {
     /// Reads again for a delayed fetch of a follower, without updating its state again.
     package func fetchAgain(_ fetch: FollowerFetch, budget: FetchBudget) -> FetchReply {
         self.withState { state in
-            state.announced.isPostponed = false
             let refusal = state.replica.refusal(currentLeaderEpoch: fetch.currentLeaderEpoch, leaderOnly: true)
             let decision: FetchDecision =
                 refusal == .noError ? .read(upTo: state.log.logEndOffset) : .refuse(refusal)
-            return state.reply(to: decision, of: self, from: fetch.fetchOffset, budget: budget)
+            let reply = state.reply(to: decision, of: self, from: fetch.fetchOffset, budget: budget)
+            state.followerRead(reply, from: fetch.fetchOffset)
+            return reply
         }
     }
 
@@ -222,6 +220,7 @@ extension Partition {
     /// - Parameter localOffset: where to read instead, because the log has no record between the fetch offset and it.
     package func fetch(_ fetch: ConsumerFetch, from localOffset: Offset? = nil, budget: FetchBudget) -> FetchReply {
         self.withState { state in
+            state.cache.note(.consumer)
             let decision = state.replica.consumerFetched(
                 fetch, lastEpochEnd: state.epochEnd(of: fetch.lastFetchedEpoch),
                 lastStableOffset: state.lastStableOffset)
@@ -287,7 +286,7 @@ extension Partition {
 
 extension Partition.State {
     /// Reads the records that `decision` allows.
-    mutating func reply(
+    func reply(
         to decision: FetchDecision, of partition: Partition, from offset: Offset, budget: FetchBudget,
         listsAborted: Bool = false
     ) -> FetchReply {
@@ -327,6 +326,11 @@ extension Partition.State {
             }
         }
         return reply
+    }
+
+    fileprivate mutating func followerRead(_ reply: FetchReply, from offset: Offset) {
+        self.announced.isPostponed = false
+        if reply.records.needsDisk, offset >= reply.highWatermark { self.cache.note(.follower) }
     }
 
     /// The manifest, if it has all records below the local start.

@@ -12,7 +12,7 @@ import Replication
 struct WriteOut {
     /// Whether a piece is queued or being written.
     private(set) var isActive = false
-    private(set) var byteCountUnderWay = 0
+    private var byteCountUnderWay = 0
     private var waiting: [@Sendable () -> Void] = []
 
     /// The size of the records that may not be on the disk yet.
@@ -48,7 +48,8 @@ extension Partition {
     /// - Returns: whether another piece is due, which requires another call.
     package func writeOut() throws(LogError) -> Bool {
         let ticket = self.withState { state in
-            let ticket = state.log.prepareWriteOut()
+            // A leader keeps its pages, because a consumer may still come.
+            let ticket = state.log.prepareWriteOut(evicts: !state.log.hasReaders && !state.replica.isLeader)
             state.writeOut.started(ticket)
             return ticket
         }

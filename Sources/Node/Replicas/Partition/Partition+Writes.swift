@@ -41,24 +41,32 @@ extension Partition {
 
     /// Completes a commit, and the requests that have waited for it. Blocks on the disk, and fails like `settle`.
     ///
-    /// - Returns: whether the log still holds batches, so that `releaseWrittenBatches` must be called later; and a checkpoint
-    ///   to perform.
+    /// - Returns: the memory of the written batches that the log keeps until `releaseWrittenBatches`, and a checkpoint to
+    ///   perform.
     @discardableResult
     package func finish(
         _ commit: LogCommit, now: @autoclosure () -> Instant
-    ) throws(LogError) -> (holdsBatches: Bool, checkpoint: JournalCheckpoint?) {
+    ) throws(LogError) -> (keptByteCount: Int, checkpoint: JournalCheckpoint?) {
         let checkpoint = try self.failing(commit.finish)
         let now = now()
         return self.change { state, effects in
             let start = state.log.storedLogStartOffset
-            state.log.noteWritten(keepsLatest: true)
+            state.log.noteWritten(keeping: state.replica.isLeader ? .uncommitted : .latest)
             let end = state.log.completeCommit(commit)
             if let end { state.replica.written(upTo: end, now: now, effects: &effects) }
             if state.log.storedLogStartOffset > start { effects.lowWatermark = state.replica.lowWatermark }
             // Without followers in the ISR, the write and not the append wakes the first readers.
             if state.replica.leaderRole?.isr.count == 1 { effects.urgency = state.unwrittenUrgency }
             if end == state.log.logEndOffset { state.unwrittenUrgency = nil }
-            return (state.log.holdsBatches, checkpoint)
+            return (state.log.keptByteCount, checkpoint)
+        }
+    }
+
+    /// Releases the written batches that no follower waits for, and returns the memory of the others.
+    func releaseCommittedBatches() -> Int {
+        self.withState { state in
+            state.log.releaseBatches(keepsLatest: false)
+            return state.log.keptByteCount
         }
     }
 
@@ -109,6 +117,14 @@ extension Partition.State {
         }
         self.announced = queued
         return (byteCount, self.lane)
+    }
+
+    /// Tells the log before an append whether its records will be read. Coordinators and the object store read without notice.
+    mutating func prepareAppend(to partition: Partition, time: Timestamp) {
+        if partition.isInternal || self.replica.isLeader && self.policy.log.storage != .local {
+            self.cache.note(.consumer)
+        }
+        self.log.hasReaders = self.cache.appends(at: self.log.logEndOffset, now: time)
     }
 
     /// Must be called after an append, before the replica is told of the new records.
