@@ -24,49 +24,68 @@ package enum JSONValue: Hashable, Sendable {
     }
 
     /// The JSON text on one line. Doubles that are not finite become null.
-    package var text: String {
-        switch self {
-        case .null: "null"
-        case .boolean(let value): "\(value)"
-        case .integer(let value): "\(value)"
-        case .double(let value): value.isFinite ? "\(value)" : "null"
-        case .string(let value): Self.quoted(value)
-        case .array(let values): "[" + values.map(\.text).joined(separator: ",") + "]"
-        case .object(let members):
-            "{" + members.map { "\(Self.quoted($0.name)):\($0.value.text)" }.joined(separator: ",") + "}"
-        }
-    }
+    package var text: String { self.written(lineStart: nil) }
 
     /// The JSON text with one value per line, indented by two spaces per level.
-    package var indentedText: String { self.indented(by: "") }
+    package var indentedText: String { self.written(lineStart: "\n") }
 
-    private func indented(by indent: String) -> String {
-        let inner = indent + "  "
+    private func written(lineStart: String?) -> String {
+        var text = ""
+        self.write(to: &text, lineStart: lineStart)
+        return text
+    }
+
+    /// - Parameter lineStart: the line break and the indent of this level; nil for one line.
+    private func write(to text: inout String, lineStart: String?) {
         switch self {
-        case .array(let values) where !values.isEmpty:
-            let lines = values.map { inner + $0.indented(by: inner) }
-            return "[\n" + lines.joined(separator: ",\n") + "\n\(indent)]"
-        case .object(let members) where !members.isEmpty:
-            let lines = members.map { "\(inner)\(Self.quoted($0.name)): \($0.value.indented(by: inner))" }
-            return "{\n" + lines.joined(separator: ",\n") + "\n\(indent)}"
-        case .null, .boolean, .integer, .double, .string, .array, .object: return self.text
+        case .null: text += "null"
+        case .boolean(let value): text += value.description
+        case .integer(let value): text += value.description
+        case .double(let value): text += value.isFinite ? value.description : "null"
+        case .string(let value): Self.quote(value, in: &text)
+        case .array(let values):
+            let inner = lineStart.map { $0 + "  " }
+            text += "["
+            for (index, value) in values.enumerated() {
+                if index > 0 { text += "," }
+                if let inner { text += inner }
+                value.write(to: &text, lineStart: inner)
+            }
+            if let lineStart, !values.isEmpty { text += lineStart }
+            text += "]"
+        case .object(let members):
+            let inner = lineStart.map { $0 + "  " }
+            text += "{"
+            for (index, member) in members.enumerated() {
+                if index > 0 { text += "," }
+                if let inner { text += inner }
+                Self.quote(member.name, in: &text)
+                text += inner == nil ? ":" : ": "
+                member.value.write(to: &text, lineStart: inner)
+            }
+            if let lineStart, !members.isEmpty { text += lineStart }
+            text += "}"
         }
     }
 
-    private static func quoted(_ text: String) -> String {
-        var quoted = "\""
-        for scalar in text.unicodeScalars {
+    private static func quote(_ value: String, in text: inout String) {
+        text += "\""
+        defer { text += "\"" }
+        guard value.utf8.contains(where: { $0 < 0x20 || $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "\\") }) else {
+            text += value
+            return
+        }
+        for scalar in value.unicodeScalars {
             switch scalar {
-            case "\"": quoted += "\\\""
-            case "\\": quoted += "\\\\"
-            case "\n": quoted += "\\n"
-            case "\r": quoted += "\\r"
-            case "\t": quoted += "\\t"
-            case "\0"..<" ": quoted += "\\u" + scalar.value.padded(to: 4, radix: 16)
-            default: quoted.unicodeScalars.append(scalar)
+            case "\"": text += "\\\""
+            case "\\": text += "\\\\"
+            case "\n": text += "\\n"
+            case "\r": text += "\\r"
+            case "\t": text += "\\t"
+            case "\0"..<" ": text += "\\u" + scalar.value.padded(to: 4, radix: 16)
+            default: text.unicodeScalars.append(scalar)
             }
         }
-        return quoted + "\""
     }
 }
 
