@@ -81,10 +81,7 @@ package final class ReplicaAssigner: Sendable {
         self.store.saveIncidents()
         self.moveFetchers(round)
         if self.tier != nil { self.watchOwners(of: changed, image) }
-        self.applyConfigurations(
-            delta.changedConfigurations.subtracting([
-                LossReportStore.resource, MissedCuts.resource, QuorumLineage.resource,
-            ]), image, hasNewRetention: hasNewRetention)
+        self.applyConfigurations(delta, image, hasNewRetention: hasNewRetention)
         self.applyBrokers(round.demoted.symmetricDifference(self.demoted).union(delta.changedBrokers).sorted(), round)
         self.demoted = round.demoted
         self.mover.applied(image)
@@ -423,10 +420,10 @@ package final class ReplicaAssigner: Sendable {
         self.fetchers.setFetcherCount(settings.fetcherCount, image: image)
     }
 
-    private func applyConfigurations(_ changed: Set<ConfigResource>, _ image: MetadataImage, hasNewRetention: Bool) {
+    private func applyConfigurations(_ delta: MetadataDelta, _ image: MetadataImage, hasNewRetention: Bool) {
         let wasUpgraded = exchange(&self.isUpgraded, with: image.isUpgraded)
-        let concernsAll = hasNewRetention || wasUpgraded == !image.isUpgraded || changed.contains { $0.kind == .broker }
-        let topics = changed.compactMap {
+        let concernsAll = hasNewRetention || wasUpgraded == !image.isUpgraded || delta.hasChangedBrokerConfigurations
+        let topics = delta.changedConfigurations.compactMap {
             $0.kind == .topic ? image.topicIDs[$0.name] ?? BinEntry.topicID(ofResource: $0.name) : nil
         }
         for partition in concernsAll ? self.services.replicas.all : self.services.replicas.partitions(of: topics) {

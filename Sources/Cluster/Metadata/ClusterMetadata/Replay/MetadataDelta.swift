@@ -32,11 +32,9 @@ package struct MetadataDelta: Equatable, Sendable {
 
     package var isEmpty: Bool { self == MetadataDelta() }
 
-    /// Whether the configs of a broker or their defaults have changed. Loss reports and terms are not such configs.
+    /// Whether the configs of a broker or their defaults have changed. Negative ids hold other state, such as roles and mirrors.
     package var hasChangedBrokerConfigurations: Bool {
-        self.changedConfigurations.contains {
-            $0.kind == .broker && $0 != LossReportStore.resource && $0 != QuorumLineage.resource
-        }
+        self.changedConfigurations.contains { $0.kind == .broker && !$0.name.hasPrefix("-") }
     }
 
     /// Adds the changes that `record` will make.

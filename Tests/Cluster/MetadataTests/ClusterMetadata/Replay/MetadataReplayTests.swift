@@ -47,6 +47,15 @@ struct MetadataReplayTests {
         #expect(replay.publish() == nil)
     }
 
+    @Test(
+        "Only brokers and their defaults have configs that concern every replica",
+        arguments: [("", true), ("0", true), ("-5", false), ("-12", false)])
+    func brokerConfigurations(name: String, concernsReplicas: Bool) throws {
+        var replay = MetadataReplay()
+        try self.apply([Samples.config(4, name, "key", "value")], to: &replay)
+        #expect(try self.publish(&replay).delta.hasChangedBrokerConfigurations == concernsReplicas)
+    }
+
     @Test("A user counts as deleted with its last credential, also if a namesake follows")
     func deletedUsers() throws {
         func set(_ mechanism: Int8, iterations: Int32 = 4096) -> MetadataRecord {
