@@ -399,32 +399,19 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             self.assigner.mover.stop()
             let partitions = self.replication.replicas.all
             for partition in partitions { partition.stop(refusal: .notLeaderOrFollower) }
-            self.flush(partitions)
+            let threads = self.replication.dynamic.withLock { $0.recoveryThreadsPerDirectory }
             // With an epoch from older metadata, the right controllers would take these disks for an older copy.
             let epoch: BrokerEpoch = self.hasRefusedMetadata ? .unknown : self.replication.brokerEpoch.value
             do {
-                try self.store.close(partitions, brokerEpoch: epoch)
+                try self.store.close(partitions, brokerEpoch: epoch) { groups, work in
+                    self.replication.storageWork.performAll(groups, threadsPerGroup: threads, work)
+                }
                 self.log.info("closed all logs", ["partitions": LogValue(partitions.count)])
             } catch {
                 self.log.error(
                     "unclean shutdown; the next start will recover the logs", ["error": LogValue("\(error)")])
             }
             completion()
-        }
-    }
-
-    /// Flushes the logs of each directory in parallel (`num.recovery.threads.per.data.dir`), so that closing them one
-    /// after the other is fast.
-    private func flush(_ partitions: [Partition]) {
-        let threads = self.replication.dynamic.withLock { $0.recoveryThreadsPerDirectory }
-        self.replication.storageWork.performAll(self.store.byDirectory(partitions), threadsPerGroup: threads) {
-            partition in
-            do throws(LogError) {
-                try partition.flush()
-            } catch {
-                // Closing the log fails, too, and logs the error.
-                self.log.debug("cannot flush a log", ["error": LogValue("\(error)")])
-            }
         }
     }
 

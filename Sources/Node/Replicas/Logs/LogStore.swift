@@ -504,9 +504,28 @@ package final class LogStore: Sendable {
     /// When this returns without an error, the next start needs no log recovery. Exceptions are failed log directories,
     /// and log directories with a log that was not recovered after a crash because it was never opened, or with the
     /// original of a `stranded` replica. Blocks on the disk.
-    package func close(_ partitions: [Partition], brokerEpoch: BrokerEpoch) throws(LogError) {
+    ///
+    /// - Parameter performAll: does the work for the replicas of each log directory, on any threads, and waits for it.
+    package func close(
+        _ partitions: [Partition], brokerEpoch: BrokerEpoch,
+        performAll: ([[Partition]], @escaping @Sendable (Partition) -> Void) -> Void = { groups, work in
+            for partition in groups.joined() { work(partition) }
+        }
+    ) throws(LogError) {
         for partition in partitions { partition.endCompaction() }
-        for partition in partitions where !self.isFailed(partition.id) { try partition.close() }
+        var groups = [[Partition]](repeating: [], count: self.directories.count)
+        for partition in partitions where !self.isFailed(partition.id) {
+            groups[self.directoryIndex(of: partition.id) ?? 0].append(partition)
+        }
+        let failure = Mutex<LogError?>(nil)
+        performAll(groups) { partition in
+            do throws(LogError) {
+                try partition.close()
+            } catch {
+                failure.withLock { $0 = $0 ?? error }
+            }
+        }
+        if let error = failure.withLock({ $0 }) { throw error }
         try self.writeCheckpoints(partitions)
         let unclosed = self.stranded.withLock { Array($0.keys) }.compactMap { self.directoryIndex(of: $0) }
         try self.forEachInService { (index, place) throws(LogError) in
