@@ -221,23 +221,23 @@ enum TopicsCommand {
     private static func delete(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let isLenient = parsed.has("--if-exists")
         let selection = try TopicSelection("--topic", parsed)
-        let outcomes = try ClientSession.administer(parsed) { admin in
+        let batches = try ClientSession.administer(parsed) { admin in
             let matched = selection.hasPatterns ? try await selection.topics(admin).filter { !$0.isInternal } : []
-            let names = selection.names + matched.map(\.name).filter { !selection.names.contains($0) }
+            var seen: Set<String> = []
+            let names = (selection.names + matched.map(\.name)).filter { seen.insert($0).inserted }
             guard !names.isEmpty || isLenient else {
                 throw CommandFailure("no topic matches --topic; 'apus topics list' shows the topics")
             }
-            return try await AdminOutput.each(of: names) { name async throws(ClientError) in
-                do throws(ClientError) {
-                    try await admin.deleteTopic(name)
-                    return true
-                } catch {
-                    guard error.code == .refused(.unknownTopicOrPartition) else { throw error }
-                    if isLenient { return false }
-                    var explained = error
-                    explained.message += "; 'apus topics list' shows the topics, and --if-exists skips a missing one"
-                    throw explained
+            return try await AdminOutput.each(of: Admin.batches(of: names), admin.deleteTopics)
+        }
+        let outcomes = batches.flatMap { batch in
+            batch.subject.map { name -> AdminOutcome<String, Bool> in
+                guard var error = batch.error ?? batch.value?[name] else { return AdminOutcome(name, .success(true)) }
+                if error.code == .refused(.unknownTopicOrPartition) {
+                    if isLenient { return AdminOutcome(name, .success(false)) }
+                    error.message += "; 'apus topics list' shows the topics, and --if-exists skips a missing one"
                 }
+                return AdminOutcome(name, .failure(error))
             }
         }
         let values = outcomes.map {

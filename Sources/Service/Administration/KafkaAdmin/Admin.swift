@@ -56,17 +56,33 @@ package struct Admin: Sendable {
 
     /// - Throws: `refused`, for example with `unknownTopicOrPartition`, or the errors of `ClusterClient.request`.
     package func deleteTopic(_ name: String) async throws(ClientError) {
-        var state = DeleteTopicsRequest.DeleteTopicState()
-        state.name = name
+        if let error = try await self.deleteTopics([name])[name] { throw error }
+    }
+
+    /// Deletes one of the `batches` of distinct topics. Returns the errors of those that remain.
+    ///
+    /// - Throws: the errors of `ClusterClient.request`. Topics may have been deleted.
+    package func deleteTopics(_ names: [String]) async throws(ClientError) -> [String: ClientError] {
         var request = DeleteTopicsRequest()
-        request.topics = [state]
-        request.topicNames = [name]
-        request.timeoutMs = Int32(clamping: self.timeout.milliseconds)
-        let final = request
-        try await self.repeating("deleting topic '\(name)'") { () async throws(ClientError) in
-            let answer = try await self.cluster.request(final, timeout: self.timeout).responses.first
-            return (answer?.errorCode ?? .unknownServerError, answer?.errorMessage)
+        request.topicNames = names
+        request.topics = names.map { name in
+            var state = DeleteTopicsRequest.DeleteTopicState()
+            state.name = name
+            return state
         }
+        request.timeoutMs = self.requestTimeoutMs
+        let responses = try await self.askController(request) { $0.responses.map(\.errorCode) }.responses
+        let answers = Dictionary(responses.map { ($0.name, $0) }) { $1 }
+        var errors: [String: ClientError] = [:]
+        for name in names where answers[name]?.errorCode != .noError {
+            errors[name] = .refused(
+                answers[name]?.errorCode ?? .unknownServerError, answers[name]?.errorMessage, "deleting topic '\(name)'")
+        }
+        // A quota admits a part of the topics, and the broker delays the next request until it admits more.
+        let throttled = names.filter { answers[$0]?.errorCode == .throttlingQuotaExceeded }
+        guard !throttled.isEmpty, throttled.count < names.count else { return errors }
+        for name in throttled { errors[name] = nil }
+        return errors.merging(try await self.deleteTopics(throttled)) { $1 }
     }
 
     /// The metadata of these topics, or of all, sorted by name. Topics that do not exist are omitted.
