@@ -91,8 +91,8 @@ enum RolesCommand {
     private static func remove(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let role = parsed.operands[0]
         let members = try self.members(parsed)
-        let before = try ClientSession.administer(parsed) { admin -> [RoleMember] in
-            let all = try await admin.roleMembers()
+        let before = try ClientSession.administer(parsed) { admin -> Set<RoleMember> in
+            let all = Set(try await admin.roleMembers())
             try await admin.changeRole(role, removing: members)
             return all
         }
@@ -100,7 +100,7 @@ enum RolesCommand {
         let lines = removed.map { "Removed \($0.description.printable) from role '\(role)'." }
         AdminOutput.show(self.json(role, removed), or: lines, parsed, terminal)
         // A misspelled name must not look like a revocation.
-        for member in members where !removed.contains(member) {
+        for member in members where !before.contains(RoleMember(role: role, member: member)) {
             terminal.complain("\(member.description.printable) is not in role '\(role)'; see 'apus roles list'")
         }
         if removed.count == members.count { return 0 }

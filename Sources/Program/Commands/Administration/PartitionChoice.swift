@@ -22,16 +22,15 @@ struct PartitionChoice: Sendable {
     /// The selected partitions, sorted and without duplicates.
     static func partitions(of choices: [PartitionChoice], _ admin: Admin) async throws -> [TopicPartition] {
         let topics = try await admin.topics(choices.map(\.topic))
+        let counts = Dictionary(topics.map { ($0.name, Int32($0.partitions.count)) }) { $1 }
         var chosen: Set<TopicPartition> = []
         for choice in choices {
-            guard let topic = topics.first(where: { $0.name == choice.topic }) else {
+            guard let count = counts[choice.topic] else {
                 throw CommandFailure("topic '\(choice.topic)' does not exist; 'apus topics list' shows the topics")
             }
-            let all = topic.partitions.indices.map { PartitionIndex(Int32($0)) }
-            for index in choice.partitions ?? all {
-                guard all.contains(index) else {
-                    throw CommandFailure(
-                        "topic '\(choice.topic)' has \(all.count) partitions, not a partition \(index)")
+            for index in choice.partitions ?? (0..<count).map({ PartitionIndex($0) }) {
+                guard index.rawValue < count else {
+                    throw CommandFailure("topic '\(choice.topic)' has \(count) partitions, not a partition \(index)")
                 }
                 chosen.insert(TopicPartition(topic: choice.topic, partition: index))
             }

@@ -43,12 +43,13 @@ struct ConfigEntities: Sendable {
             throw parsed.misuse("--entity-default needs --entity-type brokers")
         }
         if parsed.has("--broker-defaults") || parsed.has("--entity-default") { self.owners.append(.allBrokers) }
+        var seen: Set<SettingOwner> = []
         for kind in Kind.allCases {
             for name in parsed.values(kind.option) + (kind == type ? names : []) {
                 guard let owner = Self.owner(kind, name) else {
                     throw parsed.misuse("'\(name)' is not a broker id; 'apus cluster status' shows the ids")
                 }
-                if !self.owners.contains(owner) { self.owners.append(owner) }
+                if seen.insert(owner).inserted { self.owners.append(owner) }
             }
         }
         if mayBeWhole, names.isEmpty, !parsed.has("--entity-default") { self.whole = type }

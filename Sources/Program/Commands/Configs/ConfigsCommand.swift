@@ -154,7 +154,8 @@ enum ConfigsCommand {
         let names = changes.map(\.name)
         guard let operation = changes.first?.operation else { throw parsed.misuse("specify at least one config") }
         guard Set(names).count == names.count else { throw parsed.misuse("a config is given twice") }
-        for warning in Set(owners.flatMap { self.warnings(about: names, of: $0) }).sorted() {
+        let kinds = Dictionary(owners.map { ($0.resourceType, $0) }) { $1 }.values
+        for warning in Set(kinds.flatMap { self.warnings(about: names, of: $0) }).sorted() {
             terminal.complain("warning: \(warning)")
         }
         let isValidation = parsed.has("--validate-only")
