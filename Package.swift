@@ -54,7 +54,7 @@ let hot: Set = [
 ]
 
 /// Not optimized, which takes a fifth of the time: these run at a start, for a command, or a few times a second.
-let cold: Set = ["Configuration", "Inspection", "Administration", "Operations", "Assembly", "Chaos", "Commands"]
+let cold: Set = ["Configuration", "Inspection", "Operations", "Assembly", "Chaos", "Commands"]
 
 /// All other modules are optimized for size, and without the slowest pass for loops. That saves a fifth of the time.
 let moderateOptimization = ["-Osize", "-Xllvm", "-sil-disable-pass=loop-invariant-code-motion"]
