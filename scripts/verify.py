@@ -102,6 +102,7 @@ def parts(sources: str) -> dict[str, Part]:
     demo = f"rm -rf .local/verify/demo && {PROGRAM} demo --stop --port 10092 --dir .local/verify/demo"
     return {
         "release": Part({"optimized": f"{PROGRAM} --version | grep -x 'apus [0-9.]*'", "demo": demo}),
+        "growth": Part({"all": f"APUS={PROGRAM} scripts/growth.sh"}, needs=("setup", "release")),
         "seeds": Part({
             f"from-{start}": f"{simulate} --seeds {start}..{start + 249}" for start in range(first, first + SEEDS, 250)}),
         "clients": Part({"gate": f"{clients} --gate"} | {

@@ -29,6 +29,8 @@ CONTROLLER, LOGINS, MANAGEMENT, MONITORING = 1, 2, 3, 4
 # The first ports, after that of the cluster. `second` is a broker of the cluster of `main`, and the others have their own.
 NODES = {"main": 0, "second": 10, "copy": 20, "restored": 0}
 WORKER = 30
+# A cluster rests if it allocates less than this during a pause.
+PAUSE, IDLE_ALLOCATIONS = 0.02, 300
 
 
 @dataclass
@@ -44,6 +46,7 @@ class CountedCluster:
         self.nodes: dict[str, subprocess.Popen[bytes]] = {}
         # What the commands that have ended have cost.
         self.ended = Cost()
+        self.pause = PAUSE
         for name in ("counts", "sources", "store"):
             (folder / name).mkdir()
         (folder / "admin.properties").write_text(
@@ -77,7 +80,7 @@ class CountedCluster:
             AUTHORIZER, "super.users=User:admin;User:ANONYMOUS", "delegation.token.secret.key=t0ken-s3cret",
             *(f"{topic}.{config}=1" for topic in internal for config in ("replication.factor", "num.partitions")),
             "transaction.state.log.min.isr=1", "share.coordinator.state.topic.min.isr=1", "group.initial.rebalance.delay.ms=0",
-            "default.replication.factor=1", "apus.schema.registry.enable=true",
+            "apus.inspection.interval.ms=3600000", "default.replication.factor=1", "apus.schema.registry.enable=true",
             f"apus.mirror.credentials.dir={self.folder}/sources",
             f"apus.alert.allowed.urls={worker}", f"apus.connect.allowed.urls={worker}",
             *([] if name == "copy" else [f"apus.cloud.store={self.folder}/store"]),
@@ -100,8 +103,8 @@ class CountedCluster:
         """Waits until the nodes have done the work that a change has left, or have shown that they never rest."""
         for _ in range(100):
             before = self.total().allocations
-            time.sleep(0.03)
-            if self.total().allocations < before + 300:
+            time.sleep(self.pause)
+            if self.total().allocations < before + IDLE_ALLOCATIONS:
                 return
 
     @contextlib.contextmanager

@@ -12,9 +12,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from cluster import PATIENCE, free_port
-from counted import MONITORING, NODES, WORKER, Cost, CountedCluster
+from counted import MONITORING, NODES, PAUSE, WORKER, Cost, CountedCluster
 from fake_connect import FakeWorker
-from rows import FACTOR, HERE, Row, missing, sections
+from rows import FACTOR, TABLE, Row, adjusted, missing, sections
 
 # The work of timers only adds to a count, so a section with an excess runs again, and the lowest count of each row stands.
 ATTEMPTS = 3
@@ -79,20 +79,24 @@ def excesses(rows: list[Row], small: Walk, large: Walk) -> list[str]:
             if (excess := row.excess(small.costs[row].allocations, large.costs[row].allocations, small.size))]
 
 
+def per_item(row: Row, small: Walk, large: Walk) -> float:
+    return (large.costs[row].allocations - small.costs[row].allocations) / (large.size - small.size)
+
+
 def show(rows: list[Row], small: Walk, large: Walk) -> None:
     for row in rows:
         if row in small.costs:
             few, many = small.costs[row], large.costs[row]
-            each = (many.allocations - few.allocations) / (large.size - small.size)
-            print(f"{row.line:4} {row.kind:>7} {each:8.0f} {few.allocations:9} {many.allocations:9} "
+            print(f"{row.line:4} {row.kind:>7} {per_item(row, small, large):8.0f} {few.allocations:9} {many.allocations:9} "
                   f"{few.cpu_seconds * 1000:7.0f} {many.cpu_seconds * 1000:7.0f}  {row.call[:100]}", flush=True)
 
 
 def main() -> int:
-    table = sections((HERE / "budgets.txt").read_text())
+    table = sections(TABLE.read_text())
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("sections", nargs="*", metavar="SECTION", help=f"default: all of {', '.join(table)}")
-    parser.add_argument("--size", type=int, default=50, help="the items of each kind in the small cluster; default: 50")
+    parser.add_argument("--size", type=int, default=30, help="the items of each kind in the small cluster; default: 30")
+    parser.add_argument("--adjust", action="store_true", help="write new budgets for the sections")
     parser.add_argument("--port", type=int, help=f"the first of {WORKER + 1} ports; default: free ones")
     options = parser.parse_args()
     if unknown := set(options.sections) - table.keys():
@@ -106,12 +110,17 @@ def main() -> int:
     print("line  budget per item  allocations of both     CPU ms of both")
     with walk(options.size * FACTOR, port) as large:
         for rows in chosen:
-            for _ in range(ATTEMPTS):
+            for attempt in range(ATTEMPTS):
+                # With another pace, a timer that a change has set falls on another row.
+                large.cluster.pause = PAUSE * (attempt + 1)
                 large.run(rows)
-                if not (found := excesses(rows, small, large)):
+                found = excesses(rows, small, large)
+                if rows is table["cluster"] or not (found or options.adjust):
                     break
             show(rows, small, large)
             faults += found
+    if options.adjust:
+        TABLE.write_text(adjusted(TABLE.read_text(), {row: per_item(row, small, large) for row in small.costs}))
     print("\n".join(faults) or "All commands and routes are within their budgets.")
     return 1 if faults else 0
 

@@ -1,11 +1,13 @@
 """Reads `budgets.txt`, and judges counts by it. README.md describes the format."""
 
+import math
 import re
 from dataclasses import dataclass
 from pathlib import Path
 from string import Template
 
 HERE = Path(__file__).resolve().parent
+TABLE = HERE / "budgets.txt"
 REFERENCE = HERE.parents[1] / "docs" / "reference"
 # The large cluster has this many times the items of the small one.
 FACTOR = 10
@@ -52,6 +54,16 @@ def sections(text: str) -> dict[str, list[Row]]:
         else:
             raise ValueError(f"line {line}: a row begins with a budget, do, each or -")
     return found
+
+
+def adjusted(text: str, allocations: dict[Row, float]) -> str:
+    """The table with budgets that are half again as large as these allocations for each item, with two digits."""
+    lines = text.splitlines(keepends=True)
+    for row, each in allocations.items():
+        budget = math.ceil(each * 1.5) if each >= 1 else 0
+        rest = lines[row.line - 1].split(maxsplit=1)[1]
+        lines[row.line - 1] = f"{round(budget, 2 - len(str(budget))):<5} {rest}"
+    return "".join(lines)
 
 
 def full_path(target: str) -> str:

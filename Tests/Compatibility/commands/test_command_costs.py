@@ -3,10 +3,12 @@
 from collections.abc import Iterator
 from pathlib import Path
 
+import call_counts
 import pytest
 from cluster import wait_until
 from confluent_kafka import TopicPartition
 from mirrors import Broker, mirroring_broker
+from tools import CALL_COUNTS
 
 AUTHORIZER = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"]
 COUNT = 8
@@ -42,6 +44,36 @@ def test_topics_are_described_together(broker: Broker) -> None:
         ({"retention.ms": f"{index + 1}000000"}, int(index == 1)) for index in range(COUNT)]
     assert requests(broker, "DescribeConfigs") == 1
     assert 0 < requests(broker, "ListOffsets") < COUNT
+
+
+def test_topics_are_deleted_together_as_far_as_the_quota_allows(broker: Broker) -> None:
+    def delete(prefix: str) -> None:
+        assert broker.shell.json(f"topics delete -t {prefix}0 -t {prefix}[0-9] -t {prefix}0") == [
+            {"topic": f"{prefix}{index}", "deleted": True, "error": None} for index in range(COUNT)]
+
+    for index in range(COUNT):
+        for prefix in "ab":
+            broker.shell.run(f"topics create -t {prefix}{index} --partitions 2")
+    delete("a")
+    assert wait_until(lambda: requests(broker, "DeleteTopics"), 10, "the request is counted") == 1
+    broker.shell.run("quotas set --default-user controller_mutation_rate=1")
+    delete("b")
+    wait_until(lambda: requests(broker, "DeleteTopics") > 2, 10, "the quota has split the topics")
+
+
+def test_a_shutdown_flushes_each_log_once(apus: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    CALL_COUNTS.require()
+    for name, value in call_counts.environment(tmp_path).items():
+        monkeypatch.setenv(name, value)
+    with mirroring_broker(apus, tmp_path / "node", lambda port: []) as broker:
+        broker.shell.run("topics create -t wide --partitions 40")
+        broker.write("wide", [{"value": b"a", "partition": index} for index in range(40)])
+        process = broker.node.process
+        before = call_counts.read(tmp_path, process.pid)
+        process.terminate()
+        assert process.wait(60) == 0
+        calls = call_counts.read(tmp_path, process.pid) - before
+    assert calls["fsync"] + calls["fdatasync"] < 10 * 40
 
 
 @pytest.mark.parametrize("line", [

@@ -60,7 +60,7 @@ extension Admin {
     private static let batchCountMax = 1000
 
     /// `items` in parts that each fit into a request.
-    static func batches<Item>(of items: [Item]) -> [[Item]] {
+    package static func batches<Item>(of items: [Item]) -> [[Item]] {
         stride(from: 0, to: items.count, by: Self.batchCountMax).map {
             Array(items[$0...].prefix(Self.batchCountMax))
         }
