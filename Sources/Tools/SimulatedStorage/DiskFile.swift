@@ -21,7 +21,6 @@ final class DiskFile: @unchecked Sendable {
     var isUnreadable = false
     /// The bytes that are not in the page cache.
     private(set) var evicted = RangeSet<Int>()
-    private var use = SimulatedFileSystem.CacheUse()
 
     /// The maximum number of unsynchronized changes. Older ones are treated as written back by the system.
     private static let changesMax = 16_384
@@ -44,20 +43,13 @@ final class DiskFile: @unchecked Sendable {
         self.resize(to: size)
     }
 
-    var cacheUse: SimulatedFileSystem.CacheUse {
-        var use = self.use
-        use.cachedBytes = self.evicted.ranges.reduce(self.content.count) { $0 - $1.count }
-        return use
-    }
+    var cachedByteCount: Int { self.evicted.ranges.reduce(self.content.count) { $0 - $1.count } }
 
     func evict(_ range: Range<Int>) { self.evicted.insert(contentsOf: range.clamped(to: self.content.indices)) }
 
-    /// Brings bytes into the page cache, for a read or ahead of it.
-    func load(_ range: Range<Int>, isAhead: Bool) {
-        guard !self.evicted.isEmpty else { return }
-        let count = self.evicted.intersection(RangeSet(range)).ranges.reduce(0) { $0 + $1.count }
-        if isAhead { self.use.readAheadBytes += count } else { self.use.missedBytes += count }
-        self.evicted.remove(contentsOf: range)
+    /// Brings bytes into the page cache.
+    func load(_ range: Range<Int>) {
+        if !self.evicted.isEmpty { self.evicted.remove(contentsOf: range) }
     }
 
     func synchronize() {

@@ -217,7 +217,6 @@ extension SimulatedDisk {
     ) throws(FileSystemError) -> Int {
         try self.checkReadable(.read, path)
         if file.isUnreadable { throw FileSystemError(.read, errno: EIO, path: path) }
-        file.load(offset..<offset + buffer.count, isAhead: false)
         return file.content.withUnsafeBytes { content in
             guard offset < content.count else { return 0 }
             let found = content[offset..<min(content.count, offset + buffer.count)]
@@ -288,7 +287,7 @@ extension SimulatedDisk {
 
     func content(of path: String) -> [UInt8]? { self.file(path)?.content }
 
-    func cacheUse(of path: String) -> SimulatedFileSystem.CacheUse? { self.file(path)?.cacheUse }
+    func cachedByteCount(of path: String) -> Int { self.file(path)?.cachedByteCount ?? 0 }
 
     func files(under prefix: String) -> [String] {
         self.folders.filter { $0.key.hasPrefix(prefix) }

@@ -31,12 +31,41 @@ final class SimulatedFile: OpenFile, @unchecked Sendable {
     override func read(
         into buffer: UnsafeMutableRawBufferPointer, at offset: Int64
     ) throws(FileSystemError) -> Int {
+        try self.read(into: buffer, at: Int(offset), isCached: !self.fileSystem.isWatched)
+    }
+
+    // The pieces depend on the addresses that the process was given, so one read serves all of them.
+    override func readDirectly(into room: borrowing GatheredBytes, at offset: Int64) -> Int {
+        guard Int(offset) % Self.blockBytes == 0, room.count % Self.blockBytes == 0 else { return 0 }
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: room.count, alignment: 1)
+        defer { buffer.deallocate() }
+        let count: Int
+        do {
+            count = try self.read(into: buffer, at: Int(offset), isCached: false)
+        } catch {
+            // The caller's next read reports the error.
+            return 0
+        }
+        var rest = buffer[..<count]
+        for piece in room.pieces {
+            UnsafeMutableRawBufferPointer(start: piece.iov_base, count: piece.iov_len)
+                .copyMemory(from: UnsafeRawBufferPointer(rebasing: rest.prefix(piece.iov_len)))
+            rest = rest.dropFirst(piece.iov_len)
+        }
+        return count
+    }
+
+    private func read(
+        into buffer: UnsafeMutableRawBufferPointer, at offset: Int, isCached: Bool
+    ) throws(FileSystemError) -> Int {
         let count = try self.disk(.read) { (disk) throws(FileSystemError) in
-            try disk.read(self.file, at: Int(offset), into: buffer, path: self.path)
+            let count = try disk.read(self.file, at: offset, into: buffer, path: self.path)
+            if isCached { self.file.load(offset..<offset + count) }
+            return count
         }
         self.fileSystem.tell(.read, bytes: count)
         let found = UnsafeMutableRawBufferPointer(rebasing: buffer[..<count])
-        self.fileSystem.tell(returning: found, at: Int(offset), of: self.path)
+        self.fileSystem.tell(returning: found, at: offset, of: self.path)
         return count
     }
 
@@ -47,7 +76,7 @@ final class SimulatedFile: OpenFile, @unchecked Sendable {
 
     override func load(at offset: Int64, count: Int64) {
         self.fileSystem.announce("load", of: self.path)
-        self.fileSystem.disk.withLock { _ in self.file.load(Int(offset)..<Int(offset + count), isAhead: true) }
+        self.fileSystem.disk.withLock { _ in self.file.load(Int(offset)..<Int(offset + count)) }
         self.fileSystem.tell(.read, bytes: Int(count))
     }
 
@@ -63,6 +92,20 @@ final class SimulatedFile: OpenFile, @unchecked Sendable {
         try self.disk(.write) { (disk) throws(FileSystemError) in
             try disk.write(self.file, gathered, at: Int(offset), path: self.path)
         }
+    }
+
+    // The whole blocks and the two ends are separate writes, of which a power loss can keep any. The alignment in memory is
+    // ignored, because addresses do not follow from the seed.
+    override func writeUncached(_ bytes: borrowing GatheredBytes, at offset: Int64) throws(FileSystemError) {
+        var all: [UInt8] = []
+        for piece in bytes.pieces { all += UnsafeRawBufferPointer(start: piece.iov_base, count: piece.iov_len) }
+        let start = Int(offset)
+        let first = min(all.count, -start & (Self.blockBytes - 1))
+        let end = all.count - (all.count - first) % Self.blockBytes
+        for part in [0..<first, first..<end, end..<all.count] where !part.isEmpty {
+            try self.write(Array(all[part]), at: Int64(start + part.lowerBound))
+        }
+        self.fileSystem.disk.withLock { _ in self.file.evict(start + first..<start + end) }
     }
 
     override func truncate(to size: Int64) throws(FileSystemError) {

@@ -19,6 +19,8 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
         self.observer = observer
     }
 
+    var isWatched: Bool { self.observer?.isWatching ?? false }
+
     func announce(_ call: String, of path: String) { self.observer?.diskIsCalled(call, path: path) }
 
     func tell(_ operation: FileSystemError.Operation, bytes: Int) {
@@ -49,28 +51,16 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
         set { self.disk.withLock { $0.isCold = newValue } }
     }
 
-    /// What some files have in the page cache, and what they have read from the disk after it was evicted.
-    public struct CacheUse: Hashable, Sendable {
-        public var cachedBytes = 0
-        /// Reads have waited for these.
-        public var missedBytes = 0
-        public var readAheadBytes = 0
-    }
-
     /// Small, so that short logs have many blocks.
     public override var cacheBlockBytes: Int { 1024 }
 
     /// Small, so that a short simulation fills and frees the files several times.
     public override var journalFileBytes: Int { 128 << 10 }
 
-    /// The sum for the segments' log files in folders whose name is `partition`.
-    public func cacheUse(of partition: String) -> CacheUse {
+    /// The bytes that the segments in folders with the name `partition` have in the page cache.
+    public func cachedByteCount(of partition: String) -> Int {
         let paths = self.files(under: "/").filter { $0.hasSuffix(".log") && $0.contains("/\(partition)/") }
-        return self.disk.withLock { paths.compactMap($0.cacheUse) }.reduce(into: CacheUse()) { sum, use in
-            sum.cachedBytes += use.cachedBytes
-            sum.missedBytes += use.missedBytes
-            sum.readAheadBytes += use.readAheadBytes
-        }
+        return self.disk.withLock { paths.map($0.cachedByteCount) }.reduce(0, +)
     }
 
     /// Restarts after the process was killed: everything survives.
@@ -192,6 +182,9 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
 
 /// Receives the operations on a simulated disk before they are executed, for traces and to simulate their duration.
 public protocol DiskObserver: AnyObject, Sendable {
+    /// Whether a check is reading the disk. Its reads leave the page cache as it is.
+    var isWatching: Bool { get }
+
     /// Precedes every call that would be a system call on a real disk.
     func diskIsCalled(_ call: String, path: String)
 
@@ -203,5 +196,7 @@ public protocol DiskObserver: AnyObject, Sendable {
 }
 
 extension DiskObserver {
+    public var isWatching: Bool { false }
+
     public func diskIsCalled(_ call: String, path: String) {}
 }

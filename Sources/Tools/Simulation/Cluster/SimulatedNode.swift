@@ -459,6 +459,8 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
 
     // MARK: - DiskObserver
 
+    package var isWatching: Bool { self.world.isWatched }
+
     package func diskIsCalled(_ call: String, path: String) {
         // Checks and operators use the disk while no thread of the node runs.
         guard let thread = self.host?.runningThread, !FileCalls.check(), self.forbiddenFileCall == nil else { return }

@@ -18,6 +18,16 @@ extension SeedPlan {
             replicationFactor: Int16(min(3, self.shape.brokers.count)), settings: settings, discipline: .idempotent)
     }
 
+    /// One seed of four has large records, unless they would use up a limit of bytes or the events of a second cluster. A
+    /// large batch takes so many reads that flipped reads could spoil each attempt.
+    mutating func drawLargeRecords(_ tree: RandomTree) {
+        var random = tree.generator
+        let flipsReads = self.plan.steps.contains { if case .flipReads = $0.fault { true } else { false } }
+        guard !flipsReads, !self.hasQuotas, !self.hasCeilings, !self.hasTenants, !self.isMirrored, !self.failsBack
+        else { return }
+        self.hasLargeRecords = Int.random(in: 0..<4, using: &random) == 0
+    }
+
     /// One seed of six has client quotas.
     mutating func drawQuotas(_ tree: RandomTree) {
         var random = tree.generator

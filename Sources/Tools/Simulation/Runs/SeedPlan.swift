@@ -19,6 +19,8 @@ package struct SeedPlan: Sendable {
     package var writerPause: Interval
     /// The mean interval between the crashes of producers; nil for no crashes.
     package var writerRestartPause: Interval?
+    /// Whether each producer also writes a few records that are large enough for direct writes and reads.
+    package var hasLargeRecords = false
     package var readers: Int
     /// The number of additional consumers that fetch from followers in their own zone.
     package var nearbyReaders = 0
@@ -157,6 +159,7 @@ package struct SeedPlan: Sendable {
         self.drawApply(RandomTree(seed: seed).branch("apply"))
         self.drawTables(RandomTree(seed: seed).branch("tables"))
         self.drawDefaultReplication(RandomTree(seed: seed).branch("default replication"))
+        self.drawLargeRecords(RandomTree(seed: seed).branch("large records"))
     }
 
     /// Whether the faulty phase goes on.

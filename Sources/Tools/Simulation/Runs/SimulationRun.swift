@@ -46,7 +46,7 @@ package final class SimulationRun {
         self.context = WorkloadContext(self.cluster, watch: self.watch, topics: scenario.topics)
         self.writing = WritingWorkload(
             self.context, count: scenario.writers, pause: scenario.writerPause,
-            restartPause: scenario.writerRestartPause)
+            restartPause: scenario.writerRestartPause, hasLargeRecords: scenario.hasLargeRecords)
         self.workloads = [self.writing, ReadingWorkload(self.context, count: scenario.readers)]
         if let pause = scenario.adminPause { self.workloads.append(AdminWorkload(self.context, pause: pause)) }
         if let pause = scenario.zonePause { self.workloads.append(ZoneWorkload(self.context, pause: pause)) }

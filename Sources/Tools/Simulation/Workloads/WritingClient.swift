@@ -23,6 +23,8 @@ final class WritingClient: ProducerHandler, @unchecked Sendable {
         var fillMax: Int
         var linger: Interval
         var deliveryTimeout: Interval
+        /// Paddings that are each used once, at a random time.
+        var largeFills: [Int] = []
     }
 
     private struct Pending {
@@ -31,7 +33,7 @@ final class WritingClient: ProducerHandler, @unchecked Sendable {
     }
 
     private let client: SimulatedClient
-    private let behavior: Behavior
+    private var behavior: Behavior
     private let topics: [String]
     private var random: SeededRandom
     private var cluster: ClusterClient?
@@ -126,13 +128,19 @@ final class WritingClient: ProducerHandler, @unchecked Sendable {
         let timestamp = self.client.loop.clock.wall
         for _ in 0..<Int.random(in: 1...self.behavior.burstMax, using: &self.random) {
             let value = self.context.makeValue()
-            let size = Int.random(in: 0...self.behavior.fillMax, using: &self.random)
+            let size = self.chooseFill()
             let isTaken = StoredRecord.withBytes(of: value, filling: size) {
                 producer.append(to: partition, timestamp: timestamp, key: nil, value: $0)
             }
             guard isTaken else { return }
             self.pending[key, default: []].append(Pending(value: value, began: self.context.world.now))
         }
+    }
+
+    private func chooseFill() -> Int {
+        let isLarge = !self.behavior.largeFills.isEmpty && Int.random(in: 0..<40, using: &self.random) == 0
+        return isLarge
+            ? self.behavior.largeFills.removeLast() : Int.random(in: 0...self.behavior.fillMax, using: &self.random)
     }
 
     private func choosePartition() -> TopicPartition? {

@@ -11,10 +11,15 @@ package final class WritingWorkload: Workload {
     private let restartPause: Interval?
     private var isWinding = false
 
+    /// Above the limits of small buffers, of `sendfile`, of the journal, and of writes through the page cache.
+    private static let largeFills = [35_000, 70_000, 140_000, 270_000, 300_000]
+
     /// - Parameters:
     ///   - count: the number of producers.
     ///   - restartPause: the mean interval between their crashes; nil for no crashes.
-    package init(_ context: WorkloadContext, count: Int, pause: Interval, restartPause: Interval?) {
+    package init(
+        _ context: WorkloadContext, count: Int, pause: Interval, restartPause: Interval?, hasLargeRecords: Bool
+    ) {
         self.context = context
         self.random = context.random("writing")
         self.restartPause = restartPause
@@ -25,10 +30,14 @@ package final class WritingWorkload: Workload {
             let discipline = disciplines[index % disciplines.count]
             let topics = context.topics.filter { $0.discipline == discipline }.map(\.name)
             let client = context.makeClient("writer")
+            var behavior = self.behavior(discipline, pause)
+            if hasLargeRecords {
+                behavior.largeFills = Self.largeFills.shuffled(using: &self.random)
+                // The padding would shrink to almost nothing.
+                behavior.compression = CompressionSetting(.none)
+            }
             self.writers.append(
-                WritingClient(
-                    client, behavior: self.behavior(discipline, pause), topics: topics,
-                    random: context.random("writer", index)))
+                WritingClient(client, behavior: behavior, topics: topics, random: context.random("writer", index)))
         }
     }
 

@@ -77,7 +77,7 @@ final class TieredLog {
     private func append(_ bytes: ByteSlice?, epoch: LeaderEpoch) throws -> AppendOutcome {
         let view = try RecordBatchView(at: try #require(bytes))
         let batch = LeaderBatch(header: view.header, records: view.records)
-        let outcome = try self.log.appendAsLeader([batch], leaderEpoch: epoch, now: Self.now).outcomes[0]
+        let outcome = try self.log.appendAsLeader(batch, leaderEpoch: epoch, now: Self.now).outcome
         self.log.highWatermarkAdvanced(to: self.log.logEndOffset)
         return outcome
     }

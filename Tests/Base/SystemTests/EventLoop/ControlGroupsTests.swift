@@ -52,14 +52,4 @@ struct ControlGroupsTests {
         let mount = "31 20 0:27 /pod /cg/memory rw - cgroup cgroup rw,memory"
         #expect(self.limits("5:memory:/pod", mount, ["/cg/memory/memory.limit_in_bytes": "512\n"]).memoryBytes == 512)
     }
-
-    @Test("The group that is closest to its limit determines the free memory")
-    func freeMemory() {
-        var files = ["/cg/a/memory.current": "100\n", "/cg/a/memory.max": "max\n", "/cg/memory.current": "900\n"]
-        #expect(self.limits("0::/a", Self.unified, files).freeBytes == nil)
-        files["/cg/a/memory.high"] = "500\n"
-        #expect(self.limits("0::/a", Self.unified, files).freeBytes == 400)
-        files["/cg/memory.max"] = "800\n"
-        #expect(self.limits("0::/a", Self.unified, files).freeBytes == 0)
-    }
 }

@@ -2,6 +2,7 @@ import Core
 import Glibc
 import SimulatedStorage
 import System
+import TestSupport
 import Testing
 
 @Suite("Queued changes of files")
@@ -41,6 +42,28 @@ struct FileChangesTests {
         #expect(self.fileSystem.operationCount - before == 3)
         #expect(self.fileSystem.content(of: "/a") == [1, 2, 0])
         #expect(self.fileSystem.content(of: "/b") == [4, 0, 3])
+    }
+
+    @Test("writes bypass the page cache only if all of them may, and are large together")
+    func bypass() throws {
+        func isCached(_ writes: [Bool]) throws -> Bool {
+            let whole = ByteSlice.noise(count: writes.count * 100_000)
+            let slot = self.slot("/\(self.changes.count)")
+            try self.changes.create(slot)
+            for (index, isCached) in writes.enumerated() {
+                let start = index * 100_000
+                try self.changes.write([whole[start..<start + 100_000]], to: slot, at: start, isCached: isCached)
+            }
+            let file = try slot.file()
+            let isCached = file.isCached(at: Int64(whole.count - 100_000), count: 100_000)
+            let isIntact = try file.readSlice(at: 0, count: whole.count + 1) == whole
+            #expect(isIntact)
+            return isCached
+        }
+        #expect(try !isCached([false, false, false]))
+        #expect(try isCached([false, false]))
+        #expect(try isCached([true, true, true]))
+        #expect(try isCached([false, false, false, true]))
     }
 
     @Test("a slot waits for the changes of its own file")

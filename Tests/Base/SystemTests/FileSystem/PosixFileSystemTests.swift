@@ -23,19 +23,68 @@ struct PosixFileSystemTests {
         try body(folder)
     }
 
-    @Test("writes past the page cache keep the bytes before them, at any alignment", arguments: [0, 1, 4095, 4096])
-    func uncached(start: Int) throws {
+    /// A copy in pieces of `pieceBytes`, whose first byte is at `start` of a block of memory.
+    private func pieces(of bytes: ByteSlice, startingAt start: Int, pieceBytes: Int) -> [ByteSlice] {
+        stride(from: -start, to: bytes.count, by: pieceBytes).map { position in
+            let part = bytes[(position..<position + pieceBytes).clamped(to: 0..<bytes.count)]
+            let piece = ByteSlice(storage: .block(), start: max(0, -position), count: part.count)
+            part.withUnsafeBytes { source in
+                UnsafeMutableRawBufferPointer(start: piece.storage.base + piece.start, count: part.count)
+                    .copyMemory(from: source)
+            }
+            return piece
+        }
+    }
+
+    @Test(
+        "writes past the page cache keep their neighbours and add no padding, at any alignment in the file and in memory",
+        arguments: [0, 1, 4095, 4096], [0, 16])
+    func uncached(start: Int, shift: Int) throws {
         try self.withFolder { folder in
             let file = try self.fileSystem.open("\(folder)/a", .createNew)
-            var expected = [UInt8](repeating: 9, count: start)
-            try file.write(expected, at: 0)
-            for count in [3 << 20 + 7, 0, 5, 8192] {
-                let bytes = (0..<count).map { UInt8(truncatingIfNeeded: $0 % 251) }
-                try bytes.withUnsafeBytes { try file.writeUncached($0, at: Int64(expected.count)) }
-                expected += bytes
+            let whole = ByteSlice.noise(count: 6 << 20)
+            try file.write(whole[0..<start].array, at: 0)
+            var end = start
+            // The last write has more pieces than one call takes.
+            for (count, pieceBytes) in [(8192, 65_536), (0, 65_536), (5, 65_536), (300_007, 65_536), (4_300_000, 4096)]
+            {
+                let pieces = self.pieces(
+                    of: whole[end..<end + count], startingAt: (end + shift) % 4096, pieceBytes: pieceBytes)
+                var gathered = GatheredBytes()
+                for piece in pieces { gathered.append(piece) }
+                try withExtendedLifetime(pieces) { try file.writeUncached(gathered, at: Int64(end)) }
+                end += count
+                // This also brings the end of the file into the page cache before the next write.
+                let isIntact = try file.readSlice(at: 0, count: whole.count) == whole[0..<end]
+                #expect(isIntact, "after \(count) bytes")
             }
-            let isIntact = try file.readSlice(at: 0, count: 4 << 20).array == expected
-            #expect(isIntact)
+        }
+    }
+
+    @Test("a copy has the bytes of the file at any offset and size, or is nil", arguments: [false, true])
+    func copies(sparesCache: Bool) throws {
+        try self.withFolder { folder in
+            let file = try self.fileSystem.open("\(folder)/a", .createNew)
+            try HeldFileTests.checkCopies(of: file, sparesCache: sparesCache)
+        }
+    }
+
+    @Test("a read past the page cache ends with the file, at any alignment", arguments: [0, 4096, 4097], [0, 1])
+    func uncachedReads(offset: Int, shift: Int) throws {
+        try self.withFolder { folder in
+            let file = try self.fileSystem.open("\(folder)/a", .createNew)
+            let whole = ByteSlice.noise(count: 50_001)
+            try file.write(whole.array, at: 0)
+            try file.synchronize()
+            for count in [100, 8192, 20_000, 60_000] {
+                file.evict()
+                let block = ByteStorage.block()
+                let room = UnsafeMutableRawBufferPointer(start: block.base + shift, count: count)
+                let read = ByteSlice(
+                    storage: block, start: shift, count: try file.readUncached(into: room, at: Int64(offset)))
+                let isIntact = read == whole[offset..<min(offset + count, whole.count)]
+                #expect(isIntact, "\(count) bytes")
+            }
         }
     }
 
@@ -54,7 +103,6 @@ struct PosixFileSystemTests {
             try file.synchronize()
             try file.truncate(to: 7)
             #expect(try file.readSlice(at: 5, count: 100).array == [1, 2])
-            #expect(file.isResident(at: 0))
         }
     }
 

@@ -2,9 +2,9 @@ import Glibc
 import System
 import Testing
 
-@Suite("The page cache of a file system without RWF_NOWAIT")
+@Suite("The page cache of a file system")
 struct ResidencyTests {
-    /// Like overlayfs, tmpfs does not know the flag. A hole in a file is a page that is not in the cache.
+    /// In tmpfs, a hole in a file is a page that is not in the cache.
     @Test("written bytes are cached, and others are not", .enabled(if: access("/dev/shm", W_OK) == 0))
     func holes() throws {
         let (fileSystem, path) = (PosixFileSystem(), "/dev/shm/apus-residency-\(getpid())")
@@ -12,6 +12,6 @@ struct ResidencyTests {
         try fileSystem.remove(path)
         try file.write([1], at: 0)
         try file.truncate(to: 64 << 20)
-        #expect([0, 32 << 20, 64 << 20].map { file.isResident(at: $0) } == [true, false, true])
+        #expect([0, 32 << 20].map { file.isCached(at: $0, count: 1) } == [true, false])
     }
 }

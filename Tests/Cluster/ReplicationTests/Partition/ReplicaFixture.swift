@@ -81,11 +81,7 @@ struct ReplicaFixture {
     }
 
     /// The events since the last call.
-    mutating func take() -> ReplicaEffects {
-        let effects = self.effects
-        self.effects.removeAll()
-        return effects
-    }
+    mutating func take() -> ReplicaEffects { exchange(&self.effects, with: ReplicaEffects()) }
 }
 
 /// Effects in a short form for expectations.
@@ -98,9 +94,8 @@ func expected(
     effects.highWatermark = highWatermark
     effects.lowWatermark = lowWatermark
     effects.proposal = proposal
-    effects.completedProduces = produces.map {
-        ProduceCompletion(waiter: ProduceWaiterID(rawValue: $0.0), error: $0.1)
-    }
+    effects.completedProduces = SmallArray(
+        produces.map { ProduceCompletion(waiter: ProduceWaiterID(rawValue: $0.0), error: $0.1) })
     effects.wokenFetches = fetches.map { FetchWaiterID(rawValue: $0) }
     return effects
 }

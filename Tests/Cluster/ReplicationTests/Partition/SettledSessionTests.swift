@@ -48,7 +48,7 @@ import Testing
 
     @Test("A settled follower is notified of every other change")
     func aSettledFollowerIsNotifiedOfEveryOtherChange() {
-        func sessions(_ change: (inout ReplicaFixture) -> Void) -> [FetchSessionSlot] {
+        func sessions(_ change: (inout ReplicaFixture) -> Void) -> SmallArray<FetchSessionSlot> {
             var fixture = self.settled()
             change(&fixture)
             return fixture.take().changedSessions

@@ -14,18 +14,20 @@ struct DiskReadTests {
     /// The replies for regions of these sizes at the start of a file.
     private func replies(
         _ sizes: [Int], fileSize: Int = 600_000, usesTLS: Bool = false, isLate: Bool = false, isStopped: Bool = false,
-        memory: SendMemory.Reservation? = nil, share: SendMemory.Share? = nil
+        isCold: Bool = false, memory: SendMemory.Reservation? = nil, share: SendMemory.Share? = nil
     ) throws -> [FetchReply] {
         let disk = SimulatedFileSystem()
         try disk.createDirectory("/data")
         let file = try disk.open("/data/log", .createNew)
         try file.write([UInt8](repeating: 7, count: fileSize), at: 0)
+        disk.isCold = isCold
         let key = DiskRead.Key(
             partition: TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 1)), partition: 0), leaderEpoch: nil,
             truncations: 0, offset: 0, bytesMax: .max, isolation: .highWatermark, version: 12)
         let parts = sizes.indices.map { index -> DiskRead.Part in
             var reply = FetchReply()
-            reply.records = .file(FileRegion(owner: file, descriptor: -1, offset: 0, count: sizes[index]))
+            let region = FileRegion(owner: file, descriptor: -1, offset: 0, count: sizes[index])
+            reply.records = isCold ? .unchecked(region) : .file(region)
             return DiskRead.Part(index: index, key: key, reply: reply)
         }
         let pool = try BlockingPool(threadCount: 1)
@@ -38,14 +40,21 @@ struct DiskReadTests {
         return try #require(read.results).map(\.reply)
     }
 
-    @Test("copies small records, more for TLS, and all if it is late")
+    @Test("copies small records, and all for TLS or if it is late")
     func copies() throws {
         let sizes = [100, 600_000, 600_000]
         #expect(try self.replies(sizes).map(\.records.needsDisk) == [false, true, true])
-        #expect(try self.replies(sizes, usesTLS: true).map(\.records.needsDisk) == [false, false, true])
+        #expect(try self.replies(sizes, usesTLS: true).map(\.records.needsDisk) == [false, false, false])
         let late = try self.replies(sizes, isLate: true)
         #expect(late.map(\.records.needsDisk) == [false, false, false])
         #expect(late.map(\.byteCount) == sizes)
+    }
+
+    @Test("copies large records that are not in the page cache, up to 16 MiB")
+    func coldCopies() throws {
+        let replies = try self.replies([200_000, 9 << 20, 9 << 20, 300_000], fileSize: 9 << 20, isCold: true)
+        #expect(replies.map(\.records.needsDisk) == [true, false, true, false])
+        #expect(!replies.contains { $0.records.isUnfinished })
     }
 
     @Test("counts late copies until their response releases them")

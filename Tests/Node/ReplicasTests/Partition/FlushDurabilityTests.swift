@@ -76,8 +76,8 @@ struct FlushDurabilityTests {
         return reply
     }
 
-    private static func completions(_ numbers: UInt64...) -> [ProduceCompletion] {
-        numbers.map { ProduceCompletion(waiter: ProduceWaiterID(rawValue: $0), error: .noError) }
+    private static func completions(_ numbers: UInt64...) -> SmallArray<ProduceCompletion> {
+        SmallArray(numbers.map { ProduceCompletion(waiter: ProduceWaiterID(rawValue: $0), error: .noError) })
     }
 
     @Test("An append uses no file, and is acknowledged by its write")

@@ -149,15 +149,48 @@ struct LogWriterTests {
         self.host.run()
     }
 
-    @Test("at most 256 logs hold written batches")
-    func holding() throws {
-        let partitions = try (0...256).map { _ in try self.leader() }
-        var holds: [Bool] = []
-        for partition in partitions {
-            _ = try self.append(1, to: partition)
-            self.host.run()
-            holds.append(partitions[0].withState { $0.log.holdsBatches })
+    /// A writer whose logs may keep 512 KiB.
+    private func smallWriter() -> LogWriter {
+        let pool = BlockingPool(host: self.host)
+        return LogWriter(pools: (pool, pool, pool), memoryBytes: 1 << 20, clock: NodeClock(self.host))
+    }
+
+    /// A leader that has written one batch. With a second replica, the batch stays uncommitted.
+    private func written(_ byteCount: Int, replicas: [NodeID], by writer: LogWriter) throws -> Partition {
+        let partition = try Partition.leader(
+            on: SimulatedFileSystem(), time: self.host.wallClock, replicas: replicas, writer: writer)
+        #expect(try self.append(byteCount, to: partition).error == .noError)
+        self.host.run()
+        return partition
+    }
+
+    @Test("the batches that wait for followers stay within a limit for the disk")
+    func keptLimit() throws {
+        let writer = self.smallWriter()
+        var partitions: [Partition] = []
+        var sums: [Int] = []
+        for _ in 0..<12 {
+            partitions.append(try self.written(100_000, replicas: [1, 2], by: writer))
+            sums.append(partitions.map(\.keptByteCount).reduce(0, +))
         }
-        #expect(holds.firstIndex(of: false) == 256)
+        #expect(sums.max() == 512 << 10)
+    }
+
+    @Test("committed batches do not displace those that wait for followers")
+    func recount() throws {
+        let writer = self.smallWriter()
+        let waiting = try self.written(100_000, replicas: [1, 2], by: writer)
+        _ = try self.written(450_000, replicas: [1], by: writer)
+        #expect(waiting.keptByteCount == 128 << 10)
+    }
+
+    @Test("a log that was not written between two ticks keeps nothing")
+    func idle() throws {
+        let partitions = try (0..<2).map { _ in try self.written(100, replicas: [1, 2], by: self.writer) }
+        self.writer.tick()
+        _ = try self.append(100, to: partitions[1])
+        self.host.run()
+        self.writer.tick()
+        #expect(partitions.map { $0.keptByteCount > 0 } == [false, true])
     }
 }

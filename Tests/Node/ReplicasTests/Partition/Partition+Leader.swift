@@ -35,4 +35,12 @@ extension Partition {
 extension Partition {
     /// Stores the log, as the writer of its disk would.
     func write(now: Instant) throws { try self.finish(self.beginCommit(mayJournal: true), now: now) }
+
+    /// A consumer's fetch from the start of the log.
+    func read(at time: Timestamp?) -> FetchReply {
+        let fetch = ConsumerFetch(
+            fetchOffset: 0, currentLeaderEpoch: nil, lastFetchedEpoch: nil, isolation: .highWatermark,
+            mayReadFollower: false)
+        return self.fetch(fetch, budget: FetchBudget(bytesMax: 1 << 20, minOneBatch: true, time: time))
+    }
 }

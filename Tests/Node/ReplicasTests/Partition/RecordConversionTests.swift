@@ -46,8 +46,9 @@ struct RecordConversionTests {
             PartitionLog.Origin(
                 folder: "/t-0", configuration: LogConfiguration(), recoveryPoint: 0, logStartOffset: 0, isClean: false),
             cache: OpenFileCache(fileSystem: fileSystem, capacity: 8), now: Self.time)
-        _ = try log.appendAsLeader(
-            try entries.map { try self.batch($0) }, leaderEpoch: 0, origin: .coordinator, now: Self.time)
+        for entry in entries {
+            _ = try log.appendAsLeader(try self.batch(entry), leaderEpoch: 0, origin: .coordinator, now: Self.time)
+        }
         let policy = TopicPolicy(
             log: LogConfiguration(), replica: ReplicaPolicy(minInSyncReplicas: 1),
             validation: BatchValidator(rules: TopicRecordRules()))

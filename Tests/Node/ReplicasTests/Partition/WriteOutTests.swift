@@ -67,4 +67,20 @@ struct WriteOutTests {
         let left = partition.withState { $0.log.cachedByteCount }
         #expect(rest > 0 && left == rest)
     }
+
+    @Test("only a follower without readers evicts what it has written out", arguments: [false, true], [false, true])
+    func eviction(isLeader: Bool, hasReader: Bool) throws {
+        let partition = try self.leader()
+        if hasReader { _ = partition.read(at: Self.time) }
+        for _ in 1...2 { _ = try self.append(to: partition) }
+        if !isLeader {
+            let assignment = PartitionAssignment(
+                leader: 2, leaderEpoch: 2, partitionEpoch: 2, replicas: [1, 2], isr: [1, 2])
+            _ = partition.apply(
+                assignment, brokers: [1, 2].map { BrokerStatus(id: $0, epoch: 10) }, now: Instant(nanoseconds: 0))
+        }
+        _ = try partition.writeOut()
+        let isCached = self.fileSystem.cachedByteCount(of: "t-0") > Self.mebibyte
+        #expect(isCached == (isLeader || hasReader))
+    }
 }

@@ -1,3 +1,4 @@
+import Core
 import Replicas
 import Replication
 import Synchronization
@@ -12,18 +13,13 @@ final class RecordedEffects: ReplicaEffectHandler {
     func writer(of partition: Partition) -> LogWriter? { self.logWriter }
 
     /// The effects since the last call.
-    func take() -> ReplicaEffects {
-        self.recorded.withLock { recorded in
-            defer { recorded.removeAll() }
-            return recorded
-        }
-    }
+    func take() -> ReplicaEffects { self.recorded.withLock { exchange(&$0, with: ReplicaEffects()) } }
 
     func execute(_ effects: borrowing ReplicaEffects, of partition: Partition) {
         let new = copy effects
         self.recorded.withLock { recorded in
             recorded.highWatermark = new.highWatermark ?? recorded.highWatermark
-            recorded.completedProduces += new.completedProduces
+            for completion in new.completedProduces { recorded.completedProduces.append(completion) }
             recorded.wokenFetches += new.wokenFetches
         }
     }

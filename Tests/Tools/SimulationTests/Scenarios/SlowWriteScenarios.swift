@@ -73,6 +73,22 @@ struct SlowWriteScenarios {
         }
     }
 
+    @Test("A follower fetches again all partitions that have waited for its disk, each time")
+    func followerResumes() throws {
+        try Scenario.run(.brokers(3)) { s in
+            let partitions = try ["a", "b", "c"].map { try s.topic($0, on: [1, 2], ["min.insync.replicas": "2"]) }
+            for partition in partitions { try s.write(to: partition) }
+            for _ in 0..<2 {
+                try s.inflict(.hangWrites(2))
+                let writes = partitions.map { s.beginWrite(to: $0, at: 1) }
+                try s.pass(.seconds(1))
+                #expect(writes.allSatisfy { $0.result == nil })
+                try s.undo(.hangWrites(2))
+                for write in writes { #expect(try s.result(of: write) == .noError) }
+            }
+        }
+    }
+
     @Test("A postponed write is acknowledged when the follower fetches or leaves the ISR", arguments: [true, false])
     func postponedWrite(followerReturns: Bool) throws {
         // The follower is fenced before the request's timeout, retention or a check for lag can begin the write.

@@ -32,6 +32,11 @@ extension Scenario {
         for _ in 0..<count { try self.write(self.context.makeValue(), key: key, to: partition) }
     }
 
+    /// Like `write`, for one record of about this size.
+    package func write(byteCount: Int, to partition: TopicPartition) throws(Violation) {
+        try self.write(self.context.makeValue(), key: nil, padding: byteCount, to: partition)
+    }
+
     package func writeTombstone(of key: String, to partition: TopicPartition) throws(Violation) {
         try self.write(nil, key: key, to: partition)
     }
@@ -157,19 +162,22 @@ extension Scenario {
         return pending
     }
 
-    private func write(_ value: WrittenValue?, key: String?, to partition: TopicPartition) throws(Violation) {
-        let error = try self.result(of: self.produce(value, key, to: partition, at: self.leader(of: partition)))
+    private func write(
+        _ value: WrittenValue?, key: String?, padding: Int = Scenario.padding, to partition: TopicPartition
+    ) throws(Violation) {
+        let leader = try self.leader(of: partition)
+        let error = try self.result(of: self.produce(value, key, to: partition, at: leader, padding: padding))
         if error != .noError { throw self.fail("writing to \(partition) fails with \(error)") }
     }
 
     private func produce(
         _ value: WrittenValue?, _ key: String?, to partition: TopicPartition, at leader: NodeID,
         options: RecordBatchBuilder.Options = RecordBatchBuilder.Options(), acks: Int16 = -1, copies: Int = 1,
-        prelude: ProduceRequest? = nil
+        prelude: ProduceRequest? = nil, padding: Int = Scenario.padding
     ) -> PendingRequest<ErrorCode> {
         let context = self.context
         var request = ProduceRequest(
-            value, key: key, padding: Self.padding, to: partition, at: self.client.host.wallClock, options: options)
+            value, key: key, padding: padding, to: partition, at: self.client.host.wallClock, options: options)
         request.acks = acks
         let isFirst = value.map { self.sentValues.insert($0).inserted } ?? false
         let isPromised = acks == -1 || context.cluster.shape.isDurable

@@ -55,7 +55,7 @@ struct CompactionHistoryTests {
                 writer.sequence = known == .none ? 0 : known.advanced(by: 1)
             }
             var offset = self.log.logEndOffset
-            _ = try self.log.appendAsLeader([writer.batch(records)], leaderEpoch: 0, now: self.now)
+            _ = try self.log.appendAsLeader(writer.batch(records), leaderEpoch: 0, now: self.now)
             for record in records {
                 self.appended.append(
                     Appended(

@@ -249,10 +249,8 @@ struct CompactionTests {
         let again = try fixture.open(recoveryPoint: log.recoveryPoint)
         #expect(again.producerStates[9]?.lastSequence == 2)
         let skipping = try BatchWriter(id: 9, sequence: 5).batch([("a", "4")])
-        #expect(
-            try again.appendAsLeader([skipping], leaderEpoch: 0, now: 0).outcomes == [
-                .refused(.outOfOrderSequenceNumber)
-            ])
+        let outcome = try again.appendAsLeader(skipping, leaderEpoch: 0, now: 0).outcome
+        #expect(outcome == .refused(.outOfOrderSequenceNumber))
         #expect(try again.put(["a": "4"], writer) == .appended(baseOffset: 5, lastOffset: 5))
     }
 
@@ -427,7 +425,7 @@ struct CompactionTests {
         log.configuration.segmentBytes = 100
         log.configuration.compactionLagMaxMilliseconds = 1000
         for writer in [BatchWriter(timestamp: first), BatchWriter(timestamp: 1_700_000_000_000)] {
-            _ = try log.appendAsLeader([try writer.batch([("a", "1")])], leaderEpoch: 0, now: 1_700_000_000_000)
+            _ = try log.appendAsLeader(try writer.batch([("a", "1")]), leaderEpoch: 0, now: 1_700_000_000_000)
         }
         try log.put(["a": "2"])
         let need = log.compactionNeed(lastStableOffset: 3, now: 1_700_000_003_000)

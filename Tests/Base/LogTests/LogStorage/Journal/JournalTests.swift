@@ -178,6 +178,36 @@ struct JournalTests {
         #expect(world.logs[0].logEndOffset == 3)
     }
 
+    @Test("Batches that were written before their commit stay in memory for it", arguments: 0..<4 as Range<UInt64>)
+    func heldUntilTaken(seed: UInt64) throws {
+        let world = try JournaledLogs()
+        try world.write()
+        // Two small buffers and two blocks.
+        for size in [30, 9000, 40_000, 60_000] {
+            try world.logs[0].append(valueSize: size)
+            try world.logs[0].changes.settle()
+            world.logs[0].noteWritten()
+        }
+        #expect(!world.logs[0].needsOwnFlush)
+        try world.commit()
+        #expect(world.logs[0].keptByteCount == 0)
+        try world.losePower(seed: seed)
+        #expect(try world.logs[0].everything().count == 5)
+    }
+
+    @Test("Direct writes between entries of the journal survive a power loss", arguments: 0..<8 as Range<UInt64>)
+    func direct(seed: UInt64) throws {
+        let world = try JournaledLogs()
+        world.logs[0].hasReaders = false
+        for size in [20, 20, 300_000, 20, 300_000, 20] { try world.write(valueSize: size) }
+        #expect(world.disk.cachedByteCount(of: "t-0") < 20_000)
+        // Any of the three parts of this write may be lost.
+        try world.logs[0].append(valueSize: 300_000)
+        try world.logs[0].changes.settle()
+        try world.losePower(seed: seed)
+        #expect(try world.logs[0].everything().count >= 6)
+    }
+
     @Test("A large batch is written once", arguments: 0..<4 as Range<UInt64>)
     func bypass(seed: UInt64) throws {
         let world = try JournaledLogs()

@@ -112,6 +112,28 @@ struct DamagedBatchTests {
         #expect(try self.firstDamage(in: log)?.position == whole.count / 2)
     }
 
+    @Test(
+        "a copy is checked across its blocks, also within a header", arguments: [0, 1, 12, 21, 60, 61, 62],
+        [false, true])
+    func headerInTwoBlocks(frontCount: Int, sparesCache: Bool) throws {
+        let log = try LogFixture(self.disk).open()
+        let start = RecycledBlocks.blockBytes - frontCount
+        let overhead = BatchMaker.batch(valueSize: 60_000).header.sizeInBytes - 60_000
+        for size in [start - overhead, 100_000, 20] { try log.append(valueSize: size) }
+        func intactCount() throws -> Int {
+            let read = try log.read(from: 0, maxBytes: .max, minOneBatch: true, endOffset: 3)
+            let copy = try #require(read.region).copied(sparesCache: sparesCache)
+            return try log.prepareCheck(from: 0).intactPart(of: copy, at: read.position).count
+        }
+        #expect(try intactCount() == self.disk.content(of: self.path)?.count)
+        // The magic, the checksum, the end of the header, and records in the second and the third block.
+        for position in [16, 17, 60, 1000, 100_000] {
+            self.disk.corrupt(self.path, at: start + position)
+            #expect(try intactCount() == start, "byte \(position)")
+            self.disk.corrupt(self.path, at: start + position)
+        }
+    }
+
     @Test("zeros over several batches are repaired at once, and the repair survives a power loss")
     func zeros() throws {
         let log = try self.log()

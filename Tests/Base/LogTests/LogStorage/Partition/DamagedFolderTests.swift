@@ -24,7 +24,7 @@ struct DamagedFolderTests {
         let batch = BatchMaker.batch(producerID: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true)
         let marker = BatchMaker.marker(commit: false, producerID: 7, producerEpoch: 0)
         for batch in [batch, marker] {
-            _ = try log.appendAsLeader([batch], leaderEpoch: 0, origin: .coordinator, now: 0)
+            _ = try log.appendAsLeader(batch, leaderEpoch: 0, origin: .coordinator, now: 0)
         }
         try log.append(5)
         let aborted = log.abortedTransactions(from: 0, to: log.logEndOffset)
@@ -122,7 +122,7 @@ struct DamagedFolderTests {
             producerID: 7, producerEpoch: 0, baseSequence: SequenceNumber(sequence), isTransactional: true)
         let marker = BatchMaker.marker(commit: false, producerID: 7, producerEpoch: 0)
         for batch in [batch, marker] {
-            _ = try log.appendAsLeader([batch], leaderEpoch: 0, origin: .coordinator, now: 0)
+            _ = try log.appendAsLeader(batch, leaderEpoch: 0, origin: .coordinator, now: 0)
         }
     }
 

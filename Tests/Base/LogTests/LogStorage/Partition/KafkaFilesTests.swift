@@ -136,8 +136,8 @@ struct KafkaFilesTests {
             let marker = BatchMaker.marker(
                 commit: round % 3 == 0, producerID: ProducerID(Int64(round % 2)), producerEpoch: 0,
                 timestamp: timestamp)
-            _ = try log.appendAsLeader([batch], leaderEpoch: LeaderEpoch(round / 20), origin: .coordinator, now: 0)
-            _ = try log.appendAsLeader([marker], leaderEpoch: LeaderEpoch(round / 20), origin: .coordinator, now: 0)
+            _ = try log.appendAsLeader(batch, leaderEpoch: LeaderEpoch(round / 20), origin: .coordinator, now: 0)
+            _ = try log.appendAsLeader(marker, leaderEpoch: LeaderEpoch(round / 20), origin: .coordinator, now: 0)
         }
         try log.close()
         let names = try fixture.fileNames.filter { SegmentFileName.parse($0) != nil }

@@ -19,13 +19,11 @@ struct PartitionLogTests {
     @Test("a leader's batches get offsets and the leader epoch, and can be read")
     func appendAndRead() throws {
         let log = try LogFixture(SimulatedFileSystem()).open()
-        let result = try log.appendAsLeader(
-            [BatchMaker.batch(count: 3), BatchMaker.batch(count: 2)], leaderEpoch: 7, now: 0)
-        #expect(
-            result
-                == AppendResult(
-                    outcomes: [.appended(baseOffset: 0, lastOffset: 2), .appended(baseOffset: 3, lastOffset: 4)],
-                    previousEndOffset: 0, logEndOffset: 5, rolled: false))
+        let appends = try [3, 2].map { try log.appendAsLeader(BatchMaker.batch(count: $0), leaderEpoch: 7, now: 0) }
+        let outcomes = appends.map { $0.outcome }
+        let offsets = appends.map { $0.result.previousEndOffset..<$0.result.logEndOffset }
+        #expect(outcomes == [.appended(baseOffset: 0, lastOffset: 2), .appended(baseOffset: 3, lastOffset: 4)])
+        #expect(offsets == [0..<3, 3..<5])
         #expect(
             try log.everything() == [
                 BatchSummary(base: 0, last: 2, epoch: 7), BatchSummary(base: 3, last: 4, epoch: 7),

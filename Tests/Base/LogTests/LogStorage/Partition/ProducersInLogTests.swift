@@ -18,7 +18,7 @@ struct ProducersInLogTests {
 
     private func append(_ batch: LeaderBatch, to log: PartitionLog) throws -> AppendOutcome {
         let origin: AppendOrigin = batch.header.isControl ? .coordinator : .client
-        return try #require(try log.appendAsLeader([batch], leaderEpoch: 0, origin: origin, now: 0).outcomes.first)
+        return try log.appendAsLeader(batch, leaderEpoch: 0, origin: origin, now: 0).outcome
     }
 
     @Test("a retry is recognized, and a sequence gap and an old epoch are rejected")
@@ -32,10 +32,9 @@ struct ProducersInLogTests {
         #expect(try self.append(self.batch(0, epoch: 1), to: log) == .appended(baseOffset: 3, lastOffset: 3))
         #expect(try self.append(self.batch(3), to: log) == .refused(.invalidProducerEpoch))
         #expect(log.logEndOffset == 4)
-        let result = try log.appendAsLeader(
-            [self.batch(1, epoch: 1), self.batch(1, epoch: 1), self.batch(2, epoch: 1)], leaderEpoch: 0, now: 0)
+        let outcomes = try [1, 1, 2].map { try self.append(self.batch($0, epoch: 1), to: log) }
         #expect(
-            result.outcomes == [
+            outcomes == [
                 .appended(baseOffset: 4, lastOffset: 4),
                 .duplicate(baseOffset: 4, lastOffset: 4, timestamp: 1_700_000_000_000),
                 .appended(baseOffset: 5, lastOffset: 5),

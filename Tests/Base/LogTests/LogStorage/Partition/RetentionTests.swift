@@ -89,7 +89,7 @@ struct RetentionTests {
     func withoutTimestamps() throws {
         let log = try self.fixture { $0.retentionMilliseconds = 1000 }.open()
         let written: Timestamp = 1_800_000_000_000
-        _ = try log.appendAsLeader([BatchMaker.batch(count: 1, timestamp: .none)], leaderEpoch: 0, now: written)
+        _ = try log.appendAsLeader(BatchMaker.batch(count: 1, timestamp: .none), leaderEpoch: 0, now: written)
         #expect([written + 1000, written + 1001].map { log.expiredSegmentCount(now: $0, highWatermark: 1) } == [0, 1])
     }
 

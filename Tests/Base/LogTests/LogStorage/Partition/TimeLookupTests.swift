@@ -14,7 +14,7 @@ struct TimeLookupTests {
             builder.append(timestamp: Timestamp(time), key: ByteSlice([key]), value: ByteSlice([0]))
         }
         let view = try RecordBatchView(at: try #require(try builder.finish(scratch: CompressionScratch())))
-        _ = try log.appendAsLeader([LeaderBatch(header: view.header, records: view.records)], leaderEpoch: 0, now: 0)
+        _ = try log.appendAsLeader(LeaderBatch(header: view.header, records: view.records), leaderEpoch: 0, now: 0)
     }
 
     @Test("goes on after a batch whose only match is deleted")

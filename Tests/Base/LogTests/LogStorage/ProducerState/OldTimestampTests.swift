@@ -18,8 +18,8 @@ struct OldTimestampTests {
     private func send(_ producer: ProducerID, to log: PartitionLog) throws -> Bool {
         let created: Timestamp = self.fixture.now - 48 * Self.hourMs
         let batch = BatchMaker.batch(timestamp: created, producerID: producer, producerEpoch: 0, baseSequence: 0)
-        let result = try log.appendAsLeader([batch], leaderEpoch: 0, origin: .client, now: self.fixture.now)
-        guard case .duplicate = try #require(result.outcomes.first) else { return false }
+        let result = try log.appendAsLeader(batch, leaderEpoch: 0, origin: .client, now: self.fixture.now)
+        guard case .duplicate = result.outcome else { return false }
         return true
     }
 

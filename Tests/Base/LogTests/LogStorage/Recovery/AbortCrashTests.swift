@@ -23,8 +23,8 @@ struct AbortCrashTests {
         let next = log.producerStates[7].map { $0.lastSequence.advanced(by: 1) } ?? 0
         let batch = BatchMaker.batch(producerID: 7, producerEpoch: 0, baseSequence: next, isTransactional: true)
         let marker = BatchMaker.marker(commit: commit, producerID: 7, producerEpoch: 0)
-        _ = try log.appendAsLeader([batch], leaderEpoch: epoch, now: 0)
-        _ = try log.appendAsLeader([marker], leaderEpoch: epoch, origin: .coordinator, now: 0)
+        _ = try log.appendAsLeader(batch, leaderEpoch: epoch, now: 0)
+        _ = try log.appendAsLeader(marker, leaderEpoch: epoch, origin: .coordinator, now: 0)
     }
 
     private static func listedAborts(in log: PartitionLog) -> [Offset] {

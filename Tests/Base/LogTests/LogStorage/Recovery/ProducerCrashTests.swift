@@ -18,7 +18,7 @@ struct ProducerCrashTests {
     private static func append(_ producer: ProducerID, to log: PartitionLog, epoch: LeaderEpoch = 0) throws {
         let next = log.producerStates[producer].map { $0.lastSequence.advanced(by: 1) } ?? 0
         let batch = BatchMaker.batch(producerID: producer, producerEpoch: 0, baseSequence: next)
-        _ = try log.appendAsLeader([batch], leaderEpoch: epoch, now: 1_700_000_000_000)
+        _ = try log.appendAsLeader(batch, leaderEpoch: epoch, now: 1_700_000_000_000)
     }
 
     private static func snapshots(_ fixture: LogFixture) throws -> [Offset] {

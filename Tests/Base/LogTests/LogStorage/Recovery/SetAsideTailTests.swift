@@ -22,7 +22,7 @@ struct SetAsideTailTests {
         for index: Int64 in 0..<9 { _ = try log.append(epoch: 1, timestamp: self.start + index) }
         let last = BatchMaker.batch(
             timestamp: self.start + 9, producerID: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true)
-        _ = try log.appendAsLeader([last], leaderEpoch: 1, now: self.start)
+        _ = try log.appendAsLeader(last, leaderEpoch: 1, now: self.start)
         try log.flush()
         #expect(log.segmentCount > 2)
         return log

@@ -66,13 +66,12 @@ extension PartitionLog {
             writer.sequence = known.lastSequence == .none ? 0 : known.lastSequence.advanced(by: 1)
         }
         let batch = try writer.batch(records.map { ($0.key, $0.value) })
-        let result = try self.appendAsLeader([batch], leaderEpoch: 0, now: writer.timestamp)
-        return try #require(result.outcomes.first)
+        return try self.appendAsLeader(batch, leaderEpoch: 0, now: writer.timestamp).outcome
     }
 
     func end(_ writer: BatchWriter, commit: Bool) throws {
         let marker = BatchMaker.marker(commit: commit, producerID: writer.id, producerEpoch: writer.epoch)
-        let result = try self.appendAsLeader([marker], leaderEpoch: 0, now: writer.timestamp)
+        let result = try self.appendAsLeader(marker, leaderEpoch: 0, now: writer.timestamp).result
         #expect(result.logEndOffset == result.previousEndOffset + 1)
     }
 

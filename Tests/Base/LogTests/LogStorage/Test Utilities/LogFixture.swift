@@ -44,9 +44,8 @@ extension PartitionLog {
     func append(
         _ count: Int = 1, valueSize: Int = 20, epoch: LeaderEpoch = 0, timestamp: Timestamp = 1_700_000_000_000
     ) throws -> AppendResult {
-        try self.appendAsLeader(
-            [BatchMaker.batch(count: count, valueSize: valueSize, timestamp: timestamp)], leaderEpoch: epoch,
-            now: timestamp)
+        let batch = BatchMaker.batch(count: count, valueSize: valueSize, timestamp: timestamp)
+        return try self.appendAsLeader(batch, leaderEpoch: epoch, now: timestamp).result
     }
 
     /// The headers of the batches in a read.
