@@ -35,7 +35,7 @@ KILLER = "Killed by"
 
 DECLARATION = re.compile(
     r"^ *(?:@\w+(?:\([^)]*\))? )*"
-    r"(?:(?:package|public|private|fileprivate|internal|open|static|mutating|consuming|final|override) )*"
+    r"(?:(?:package|public|private|fileprivate|internal|open|static|mutating|consuming|final|override|convenience) )*"
     r"(?:func |init[?(<]|var \w+: [^={]+\{)")
 
 

@@ -42,7 +42,7 @@ struct RecycledBlocksTests {
             let kept = (inUse + again).map { RecycledBlocksTests.hasItsBytes($0) }
             #expect(kept == [true, true, false, false])
             #expect(!RecycledBlocks.hasFree)
-            withExtendedLifetime(again) {}
+            withExtendedLifetime(inUse + again) {}
         }
     }
 }

@@ -23,16 +23,17 @@ struct PosixFileSystemTests {
         try body(folder)
     }
 
-    /// A copy in pieces of `pieceBytes`, whose first byte is at `start` of a block of memory.
+    /// A copy in pieces of `pieceBytes` with gaps between them. Its first byte is at `start` of a block of memory.
     private func pieces(of bytes: ByteSlice, startingAt start: Int, pieceBytes: Int) -> [ByteSlice] {
-        stride(from: -start, to: bytes.count, by: pieceBytes).map { position in
+        // So much memory begins with a large page.
+        let storage = ByteStorage(toFill: 10 << 20)
+        return stride(from: -start, to: bytes.count, by: pieceBytes).map { position in
             let part = bytes[(position..<position + pieceBytes).clamped(to: 0..<bytes.count)]
-            let piece = ByteSlice(storage: .block(), start: max(0, -position), count: part.count)
-            part.withUnsafeBytes { source in
-                UnsafeMutableRawBufferPointer(start: piece.storage.base + piece.start, count: part.count)
-                    .copyMemory(from: source)
+            let place = 2 * (position + start) + max(0, -position)
+            part.withUnsafeBytes {
+                UnsafeMutableRawBufferPointer(start: storage.base + place, count: part.count).copyMemory(from: $0)
             }
-            return piece
+            return ByteSlice(storage: storage, start: place, count: part.count)
         }
     }
 

@@ -15,8 +15,8 @@ struct KeptBatchesTests {
     }
 
     /// Writes three batches together.
-    private func write(keeping kept: PartitionLog.KeptBatches) throws {
-        for _ in 0..<3 { try self.log.append(valueSize: 100_000) }
+    private func write(keeping kept: PartitionLog.KeptBatches, valueSize: Int = 100_000) throws {
+        for _ in 0..<3 { try self.log.append(valueSize: valueSize) }
         try self.log.changes.settle()
         self.log.noteWritten(keeping: kept)
     }
@@ -53,7 +53,7 @@ struct KeptBatchesTests {
     func bypass(isDurable: Bool, hasReaders: Bool) throws {
         self.log.configuration.isDurable = isDurable
         self.log.hasReaders = hasReaders
-        try self.write(keeping: .none)
+        try self.write(keeping: .none, valueSize: 300_000)
         let bypasses = isDurable && !hasReaders
         #expect((self.disk.cachedByteCount(of: "topic-0") < 100_000) == bypasses)
         #expect(try self.log.everything().count == 3)
