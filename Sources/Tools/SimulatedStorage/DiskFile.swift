@@ -20,7 +20,7 @@ final class DiskFile: @unchecked Sendable {
     /// Reads fail with `EIO`.
     var isUnreadable = false
     /// The bytes that are not in the page cache.
-    private(set) var evicted = RangeSet<Int>()
+    private var evicted = RangeSet<Int>()
 
     /// The maximum number of unsynchronized changes. Older ones are treated as written back by the system.
     private static let changesMax = 16_384
@@ -43,7 +43,11 @@ final class DiskFile: @unchecked Sendable {
         self.resize(to: size)
     }
 
-    var cachedByteCount: Int { self.evicted.ranges.reduce(self.content.count) { $0 - $1.count } }
+    var cachedByteCount: Int { self.content.count - self.evictedByteCount(in: self.content.indices) }
+
+    func evictedByteCount(in range: Range<Int>) -> Int {
+        self.evicted.ranges.reduce(0) { $0 + $1.clamped(to: range).count }
+    }
 
     func evict(_ range: Range<Int>) { self.evicted.insert(contentsOf: range.clamped(to: self.content.indices)) }
 

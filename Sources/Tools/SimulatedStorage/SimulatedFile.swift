@@ -69,9 +69,10 @@ final class SimulatedFile: OpenFile, @unchecked Sendable {
         return count
     }
 
-    override func isResident(at offset: Int64) -> Bool {
-        self.fileSystem.announce("isResident", of: self.path)
-        return self.fileSystem.disk.withLock { !$0.isCold && !self.file.evicted.contains(Int(offset)) }
+    override func isCached(at offset: Int64, count: Int) -> Bool {
+        self.fileSystem.announce("isCached", of: self.path)
+        let range = Int(offset)..<Int(offset) + count
+        return self.fileSystem.disk.withLock { !$0.isCold && 2 * self.file.evictedByteCount(in: range) < count }
     }
 
     override func load(at offset: Int64, count: Int64) {

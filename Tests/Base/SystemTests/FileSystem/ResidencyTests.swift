@@ -13,5 +13,8 @@ struct ResidencyTests {
         try file.write([1], at: 0)
         try file.truncate(to: 64 << 20)
         #expect([0, 32 << 20].map { file.isCached(at: $0, count: 1) } == [true, false])
+        // The block that two direct writes share may be in the middle of a range.
+        try file.write([1], at: 32 << 20)
+        #expect(!file.isCached(at: (32 << 20) - (1 << 19), count: 1 << 20))
     }
 }

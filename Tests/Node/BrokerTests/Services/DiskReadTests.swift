@@ -69,9 +69,9 @@ struct DiskReadTests {
         #expect(reserve() != nil)
     }
 
-    @Test("leaves records in their file while unsent copies fill the account's share", arguments: [false, true])
+    @Test("leaves records in their file before unsent copies fill the account's share", arguments: [false, true])
     func unsentCopies(usesTLS: Bool) throws {
-        let memory = SendMemory(capacity: 200_000)
+        let memory = SendMemory(capacity: 300_000)
         func read(as user: String) throws -> [FetchReply] {
             try self.replies([60_000, 60_000], usesTLS: usesTLS, share: memory.share(of: Account(of: user)))
         }
@@ -79,6 +79,7 @@ struct DiskReadTests {
         defer { withExtendedLifetime(unsent) {} }
         #expect(unsent.map(\.records.needsDisk) == [false, true])
         #expect(try read(as: "a").map(\.records.needsDisk) == [true, true])
+        #expect(memory.reserve(60_000, for: Account(of: "a")) != nil, "batches from the memory of a log still fit")
         #expect(try read(as: "b").map(\.records.needsDisk) == [false, true])
     }
 

@@ -9,6 +9,10 @@ import Wire
 
 @testable import Replicas
 
+extension Partition {
+    fileprivate var keptByteCount: Int { self.withState { $0.log.keptByteCount } }
+}
+
 @Suite("The writer of a disk")
 struct LogWriterTests {
     /// Keeps the work of a pool until `run`.
@@ -180,7 +184,7 @@ struct LogWriterTests {
     func recount() throws {
         let writer = self.smallWriter()
         let waiting = try self.written(100_000, replicas: [1, 2], by: writer)
-        _ = try self.written(450_000, replicas: [1], by: writer)
+        for _ in 0..<12 { _ = try self.written(100_000, replicas: [1], by: writer) }
         #expect(waiting.keptByteCount == 128 << 10)
     }
 

@@ -195,6 +195,19 @@ struct JournalTests {
         #expect(try world.logs[0].everything().count == 5)
     }
 
+    @Test("A closed log gives the journal nothing, even if it is no longer durable")
+    func closed() throws {
+        let world = try JournaledLogs()
+        let log = world.logs[0]
+        try world.write()
+        try log.append()
+        try log.changes.settle()
+        log.noteWritten()
+        log.configuration.isDurable = false
+        try log.close()
+        #expect(try log.prepareCommit(journalingAs: world.topicID)?.usesJournal == false)
+    }
+
     @Test("Direct writes between entries of the journal survive a power loss", arguments: 0..<8 as Range<UInt64>)
     func direct(seed: UInt64) throws {
         let world = try JournaledLogs()

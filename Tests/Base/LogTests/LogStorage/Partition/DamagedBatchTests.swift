@@ -112,17 +112,15 @@ struct DamagedBatchTests {
         #expect(try self.firstDamage(in: log)?.position == whole.count / 2)
     }
 
-    @Test(
-        "a copy is checked across its blocks, also within a header", arguments: [0, 1, 12, 21, 60, 61, 62],
-        [false, true])
-    func headerInTwoBlocks(frontCount: Int, sparesCache: Bool) throws {
+    @Test("a copy is checked across its blocks, also within a header", arguments: [0, 1, 12, 21, 60, 61, 62])
+    func headerInTwoBlocks(frontCount: Int) throws {
         let log = try LogFixture(self.disk).open()
         let start = RecycledBlocks.blockBytes - frontCount
         let overhead = BatchMaker.batch(valueSize: 60_000).header.sizeInBytes - 60_000
         for size in [start - overhead, 100_000, 20] { try log.append(valueSize: size) }
         func intactCount() throws -> Int {
             let read = try log.read(from: 0, maxBytes: .max, minOneBatch: true, endOffset: 3)
-            let copy = try #require(read.region).copied(sparesCache: sparesCache)
+            let copy = try #require(read.region).copied()
             return try log.prepareCheck(from: 0).intactPart(of: copy, at: read.position).count
         }
         #expect(try intactCount() == self.disk.content(of: self.path)?.count)
