@@ -186,8 +186,8 @@ import Wire
         var taken: [SendMemory.Reservation] = []
         defer { withExtendedLifetime(taken) {} }
         if isFull { taken = (0..<30).reversed().compactMap { memory.reserve(1 << $0, for: Account(of: "\($0)")) } }
-        // Two of these batches need no reservation.
-        for topic in topics { try test.put([("k", String(repeating: "v", count: 30_000))], to: topic) }
+        // Each of these batches takes a block, and two blocks need no reservation.
+        for topic in topics { try test.put([("k", String(repeating: "v", count: 50_000))], to: topic) }
         let counts: [Int] = isFull ? [2, 1] : [3, 0]
         for count in counts {
             let response = try #require(try member.fetch())
