@@ -13,6 +13,9 @@ package protocol DelayedRequests: AnyObject, Sendable {
 
     /// Responds to all delayed fetches of followers soon, because leaders change.
     func releaseFollowers()
+
+    /// This broker has appended the records of a leader, so its disk is about to be flushed.
+    func followerAppended(now: Instant)
 }
 
 /// Services that all replicas of a broker share.

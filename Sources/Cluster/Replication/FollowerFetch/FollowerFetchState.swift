@@ -51,6 +51,9 @@ package struct FollowerFetchState: Sendable {
 
     package var count: Int { self.index.count }
 
+    /// Whether partitions of the last response wait for their disk.
+    package var awaitsDriver: Bool { !self.awaited.isEmpty }
+
     /// The state and position of a partition, or `nil` if it is not fetched.
     package func partition(
         _ partition: TopicIDPartition
@@ -122,7 +125,8 @@ package struct FollowerFetchState: Sendable {
     package var wakeUp: Instant? {
         if self.countInFlight != nil { return nil }
         if let pausedUntil = self.pausedUntil { return pausedUntil }
-        return [self.heldUntil, self.endOfFirstDelay].compactMap(\.self).min()
+        guard let heldUntil = self.heldUntil else { return self.endOfFirstDelay }
+        return min(heldUntil, self.endOfFirstDelay ?? heldUntil)
     }
 
     private var endOfFirstDelay: Instant? {

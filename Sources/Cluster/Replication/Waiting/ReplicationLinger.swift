@@ -46,6 +46,12 @@ package struct ReplicationLinger: Sendable {
         self.interval = interval
     }
 
+    package var isLingering: Bool { !self.fetches.isEmpty }
+
+    /// How much earlier the linger ends when this broker appends as a follower. Its own records then share that flush, and the
+    /// brokers fall into step.
+    package var earlyMax: Interval { Interval(nanoseconds: self.interval.nanoseconds / 2) }
+
     /// Records that may linger were appended, and `fetches` wait for them.
     package mutating func appended(waking fetches: [FetchWaiterID], now: Instant) -> OnAppend {
         precondition(!fetches.isEmpty, "no fetch waits for the records")
@@ -62,9 +68,11 @@ package struct ReplicationLinger: Sendable {
     }
 
     /// The timer has fired, or urgent records were appended for which the same fetches may wait. Returns the fetches to
-    /// wake.
-    package mutating func release(now: @autoclosure () -> Instant) -> [FetchWaiterID] {
-        guard !self.fetches.isEmpty else { return [] }
+    /// wake; none if the linger lasts beyond `limit`.
+    package mutating func release(
+        now: @autoclosure () -> Instant, ifDueBy limit: Instant = .distantFuture
+    ) -> [FetchWaiterID] {
+        guard self.isLingering, self.nextWake <= limit else { return [] }
         self.nextWake = now() + self.interval
         defer { self.fetches = [] }
         return self.fetches

@@ -40,7 +40,7 @@ final class BufferPool {
             self.retainedBytes -= storage.capacity
             return storage
         }
-        return ByteStorage(capacity: Self.smallest << index)
+        return ByteStorage(toFill: Self.smallest << index)
     }
 
     /// Clears `slot`, and keeps the buffer for reuse once there are no other references to it.

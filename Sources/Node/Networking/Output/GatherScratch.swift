@@ -13,6 +13,9 @@ final class GatherScratch {
     let pieces = UnsafeMutablePointer<iovec>.allocate(capacity: GatherScratch.pieceCountMax)
     private let prefixes = UnsafeMutablePointer<UInt32>.allocate(capacity: GatherScratch.pieceCountMax)
     private var copies: ByteStorage?
+    /// The number and the size of the pieces.
+    private var count = 0
+    private var bytes = 0
 
     deinit {
         self.pieces.deallocate()
@@ -28,35 +31,37 @@ final class GatherScratch {
 
     /// Collects the next output of a non-empty queue. The pieces are valid until the queue changes.
     func gather(_ queue: borrowing OutputQueue) -> Step {
-        var count = 0
-        var bytes = 0
-        func add(_ address: UnsafeRawPointer, _ size: Int) {
-            guard count < Self.pieceCountMax else { return }
-            self.pieces[count] = iovec(iov_base: UnsafeMutableRawPointer(mutating: address), iov_len: size)
-            count += 1
-            bytes += size
-        }
+        self.count = 0
+        self.bytes = 0
         if let staged = queue.staged {
-            add(staged.pointer, staged.count)
-            return .pieces(count: count, bytes: bytes, more: false)
+            self.add(staged.pointer, staged.count)
+            return self.gathered(more: false)
         }
         var cursor = queue.start
-        while count < Self.pieceCountMax, let piece = queue.next(&cursor) {
+        while self.count < Self.pieceCountMax, let piece = queue.next(&cursor) {
             switch piece {
             case .prefix(let word, let skip):
-                self.prefixes[count] = word
-                let address = UnsafeRawPointer(self.prefixes + count) + skip
-                add(address, piece.count)
+                self.prefixes[self.count] = word
+                self.add(UnsafeRawPointer(self.prefixes + self.count) + skip, piece.count)
             case .bytes(let slice):
-                add(slice.pointer, slice.count)
+                self.add(slice.pointer, slice.count)
             case .file(let region) where region.owner.isInMemory:
-                region.owner.forEachSlice(at: region.offset, count: region.count) { add($0.pointer, $0.count) }
+                region.owner.forEachSlice(at: region.offset, count: region.count) { self.add($0.pointer, $0.count) }
             case .file(let region):
-                return count == 0 ? .file(region) : .pieces(count: count, bytes: bytes, more: true)
+                return self.count == 0 ? .file(region) : self.gathered(more: true)
             }
         }
-        return .pieces(count: count, bytes: bytes, more: false)
+        return self.gathered(more: false)
     }
+
+    private func add(_ address: UnsafeRawPointer, _ size: Int) {
+        guard self.count < Self.pieceCountMax else { return }
+        self.pieces[self.count] = iovec(iov_base: UnsafeMutableRawPointer(mutating: address), iov_len: size)
+        self.count += 1
+        self.bytes += size
+    }
+
+    private func gathered(more: Bool) -> Step { .pieces(count: self.count, bytes: self.bytes, more: more) }
 
     /// Up to `limit` bytes of the first `count` pieces in contiguous memory, for TLS. Valid until the next call or until the
     /// queue changes.

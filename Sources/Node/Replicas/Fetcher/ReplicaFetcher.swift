@@ -237,6 +237,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                         TopicIDPartition(topicID: topic.topicId, partition: data.partitionIndex), data, time: time)
                 }
             }
+            if self.state.awaitsDriver { self.services.delayedRequests.followerAppended(now: self.loop.now) }
         }
         self.fetchNext()
     }

@@ -27,6 +27,27 @@ package struct AppendReply: Sendable {
     /// The batch was refused once, because an earlier one of its producer may still arrive.
     var mayOvertake = false
 
+    /// Returns the offset after the stored batch; nil if the log has refused it.
+    fileprivate mutating func take(_ outcome: AppendOutcome, of header: RecordBatchHeader) -> Offset? {
+        switch outcome {
+        case .refused(let error):
+            self.error = error
+            return nil
+        case .appended(let baseOffset, let lastOffset):
+            self.baseOffset = baseOffset
+            if header.timestampType == .logAppendTime { self.logAppendTime = header.maxTimestamp }
+            return lastOffset + 1
+        case .duplicate(let baseOffset, let lastOffset, let timestamp):
+            self.baseOffset = baseOffset
+            self.isDuplicate = true
+            // With create times, the two differ only if the topic had log append times at the first attempt.
+            if header.timestampType == .logAppendTime || timestamp != header.maxTimestamp {
+                self.logAppendTime = timestamp
+            }
+            return lastOffset + 1
+        }
+    }
+
     /// The explanation of `error` for the client; nil if the code says everything.
     package var errorMessage: String? {
         switch self.error {
@@ -139,25 +160,9 @@ extension Partition {
                     transactionVersion: coordinator?.transactionVersion ?? 0,
                     admission: coordinator == nil
                         ? state.admission(of: batch, transaction) : state.admission(ofCoordinators: batch), now: time)
-                let requiredOffset: Offset
-                switch outcome {
-                case .refused(let error):
-                    reply.error = error
-                    return reply
-                case .appended(let baseOffset, let lastOffset):
-                    reply.baseOffset = baseOffset
-                    reply.mayBeRepeated = mayBeRepeated
-                    reply.mayHaveExpired = mayHaveExpired
-                    if batch.header.timestampType == .logAppendTime { reply.logAppendTime = batch.header.maxTimestamp }
-                    requiredOffset = lastOffset + 1
-                case .duplicate(let baseOffset, let lastOffset, let timestamp):
-                    (reply.baseOffset, reply.isDuplicate) = (baseOffset, true)
-                    // With create times, the two differ only if the topic had log append times at the first attempt.
-                    if batch.header.timestampType == .logAppendTime || timestamp != batch.header.maxTimestamp {
-                        reply.logAppendTime = timestamp
-                    }
-                    requiredOffset = lastOffset + 1
-                }
+                guard let requiredOffset = reply.take(outcome, of: batch.header) else { return reply }
+                reply.mayBeRepeated = mayBeRepeated && !reply.isDuplicate
+                reply.mayHaveExpired = mayHaveExpired && !reply.isDuplicate
                 state.policy.producerLimits.tally.add(state.log.trackedProducerCount - producerCount)
                 if batch.header.isControl { state.guards.markerAppended(batch.header.producerID) }
                 effects.urgency = urgency

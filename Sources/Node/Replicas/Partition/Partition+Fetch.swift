@@ -329,7 +329,8 @@ extension Partition.State {
     }
 
     fileprivate mutating func followerRead(_ reply: FetchReply, from offset: Offset) {
-        self.announced.isPostponed = false
+        // A fetch that lingers reads again when it takes the records. If it takes them at once, the next one acknowledges them.
+        if !reply.mayLinger || offset > self.replica.storedEnd { self.announced.isPostponed = false }
         if reply.records.needsDisk, offset >= reply.highWatermark { self.cache.note(.follower) }
     }
 

@@ -22,7 +22,7 @@ extension Partition {
     /// If it throws, the log rejects all further changes and the replica is stopped.
     package func settle() throws(LogError) {
         try self.failing { () throws(FileSystemError) in try self.changes.settle() }
-        self.withState { $0.log.noteWritten() }
+        self.withState { $0.log.noteWritten(keeping: $0.log.kept) }
     }
 
     /// Begins to store the log as it is now. Blocks on the disk, and fails like `settle`.
@@ -35,7 +35,7 @@ extension Partition {
             return try state.log.prepareCommit(journalingAs: mayJournal ? self.id.topicID : nil)
         }
         guard let commit else { throw LogError(.unavailable, "the log is closed or has failed") }
-        try self.failing(commit.write)
+        try self.failing { () throws(FileSystemError) in try commit.write() }
         return commit
     }
 
@@ -47,7 +47,7 @@ extension Partition {
     package func finish(
         _ commit: LogCommit, now: @autoclosure () -> Instant
     ) throws(LogError) -> (keptByteCount: Int, checkpoint: JournalCheckpoint?) {
-        let checkpoint = try self.failing(commit.finish)
+        let checkpoint = try self.failing { () throws(FileSystemError) in try commit.finish() }
         let now = now()
         return self.change { state, effects in
             let start = state.log.storedLogStartOffset

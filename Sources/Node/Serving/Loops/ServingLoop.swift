@@ -63,11 +63,15 @@ package final class ServingLoop: Sendable {
     /// The index of the loop on which the request with this number waits.
     static func index(ofWaiter number: UInt64) -> Int { Int(number >> self.numberBits) }
 
-    /// Wakes up delayed requests of this loop. They run soon, but not within this call. Thread-safe.
-    func deliver(fetches: some Sequence<FetchWaiterID>, produces: some Sequence<ProduceCompletion>) {
+    /// Wakes up those of the delayed requests that wait on this loop. They run soon, but not within this call. Thread-safe.
+    func deliver(fetches: [FetchWaiterID], produces: SmallArray<ProduceCompletion>) {
         let mustSchedule = self.inbox.withLock { inbox in
-            inbox.fetches.append(contentsOf: fetches)
-            inbox.produces.append(contentsOf: produces)
+            for fetch in fetches where Self.index(ofWaiter: fetch.rawValue) == self.index {
+                inbox.fetches.append(fetch)
+            }
+            for produce in produces where Self.index(ofWaiter: produce.waiter.rawValue) == self.index {
+                inbox.produces.append(produce)
+            }
             defer { inbox.isScheduled = true }
             return !inbox.isScheduled
         }
@@ -75,7 +79,7 @@ package final class ServingLoop: Sendable {
     }
 
     /// The same for one fetch.
-    package func wake(_ fetch: FetchWaiterID) { self.deliver(fetches: CollectionOfOne(fetch), produces: []) }
+    package func wake(_ fetch: FetchWaiterID) { self.deliver(fetches: [fetch], produces: []) }
 
     fileprivate func releaseFollowers() {
         let fetches = self.confined.fetches
@@ -182,15 +186,21 @@ package final class ServingLoops: DelayedRequests {
         switch action {
         case .wake: return false
         case .wait: break
-        case .setTimer(let instant): loop.execute { _ = loop.schedule(at: instant) { self.endLinger() } }
+        case .setTimer(let instant):
+            loop.execute { _ = loop.schedule(at: instant) { self.endLinger(ifDueBy: instant) } }
         }
         return true
     }
 
-    private func endLinger() {
+    package func followerAppended(now: Instant) {
+        guard self.isLingering.load(ordering: .relaxed) else { return }
+        self.endLinger(ifDueBy: now + self.linger.withLock { $0.earlyMax })
+    }
+
+    private func endLinger(ifDueBy limit: Instant = .distantFuture) {
         let fetches = self.linger.withLock { linger in
-            self.isLingering.store(false, ordering: .relaxed)
-            return linger.release(now: self.largeRequests.loop.clock.monotonic)
+            defer { self.isLingering.store(linger.isLingering, ordering: .relaxed) }
+            return linger.release(now: self.largeRequests.loop.clock.monotonic, ifDueBy: limit)
         }
         self.wake(fetches: fetches, produces: [])
     }
@@ -199,10 +209,11 @@ package final class ServingLoops: DelayedRequests {
     package func wake(fetches: [FetchWaiterID], produces: SmallArray<ProduceCompletion>) {
         guard !fetches.isEmpty || !produces.isEmpty else { return }
         // By index, or each call would write to the reference count of every loop.
-        for index in self.all.indices {
-            let fetches = fetches.lazy.filter { ServingLoop.index(ofWaiter: $0.rawValue) == index }
-            let produces = produces.lazy.filter { ServingLoop.index(ofWaiter: $0.waiter.rawValue) == index }
-            if !fetches.isEmpty || !produces.isEmpty { self.all[index].deliver(fetches: fetches, produces: produces) }
+        for index in self.all.indices
+        where fetches.contains(where: { ServingLoop.index(ofWaiter: $0.rawValue) == index })
+            || produces.contains(where: { ServingLoop.index(ofWaiter: $0.waiter.rawValue) == index })
+        {
+            self.all[index].deliver(fetches: fetches, produces: produces)
         }
     }
 }

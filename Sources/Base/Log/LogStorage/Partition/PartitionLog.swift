@@ -60,7 +60,7 @@ package final class PartitionLog {
     var closedSegmentChanges = 0
     var unwritten: [UnwrittenBatches] = []
     /// As of the last call of `noteWritten`.
-    var kept = KeptBatches.none
+    package internal(set) var kept = KeptBatches.none
     var commits = CommitState()
     /// That of the log directory; without one, each commit flushes the segment.
     var journal: DiskJournal?

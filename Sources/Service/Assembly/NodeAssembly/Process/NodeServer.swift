@@ -183,6 +183,8 @@ package final class NodeServer: Sendable {
     }
 
     private static let heapCheckInterval = Interval.seconds(1)
+    /// Longer than the pauses of a busy broker, because a trimmed block must be cleared again and has lost its large page.
+    private static let blockIdleMax = Interval.seconds(10)
 
     /// Returns free memory to the system from now on.
     private func trimHeap() {
@@ -191,7 +193,6 @@ package final class NodeServer: Sendable {
         @Sendable func check() {
             _ = control.schedule(atMultipleOf: Self.heapCheckInterval) {
                 defer { check() }
-                if RecycledBlocks.hasFree { pool.submit(RecycledBlocks.trim) }
                 guard trimming.withLock({ $0.isDue(residentBytes: ProcessMetrics.residentBytes) }) else { return }
                 pool.submit {
                     FreedMemory.trim()
@@ -199,7 +200,16 @@ package final class NodeServer: Sendable {
                 }
             }
         }
-        control.execute { check() }
+        @Sendable func trimBlocks() {
+            _ = control.schedule(atMultipleOf: Self.blockIdleMax) {
+                if RecycledBlocks.hasFree { pool.submit(RecycledBlocks.trim) }
+                trimBlocks()
+            }
+        }
+        control.execute {
+            check()
+            trimBlocks()
+        }
     }
 
     private func watchSignals(endsAtHangUp: Bool) throws(StartError) {
