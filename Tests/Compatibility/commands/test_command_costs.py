@@ -61,18 +61,17 @@ def test_topics_are_deleted_together_as_far_as_the_quota_allows(broker: Broker) 
     wait_until(lambda: requests(broker, "DeleteTopics") > 2, 10, "the quota has split the topics")
 
 
+@CALL_COUNTS.mark
 def test_a_shutdown_flushes_each_log_once(apus: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    CALL_COUNTS.require()
     for name, value in call_counts.environment(tmp_path).items():
         monkeypatch.setenv(name, value)
-    with mirroring_broker(apus, tmp_path / "node", lambda port: []) as broker:
+    with mirroring_broker(apus, tmp_path / "node") as broker:
         broker.shell.run("topics create -t wide --partitions 40")
         broker.write("wide", [{"value": b"a", "partition": index} for index in range(40)])
-        process = broker.node.process
-        before = call_counts.read(tmp_path, process.pid)
-        process.terminate()
-        assert process.wait(60) == 0
-        calls = call_counts.read(tmp_path, process.pid) - before
+        pid = broker.node.process.pid
+        before = call_counts.read(tmp_path, pid)
+        broker.node.stop()
+        calls = call_counts.read(tmp_path, pid) - before
     assert calls["fsync"] + calls["fdatasync"] < 10 * 40
 
 

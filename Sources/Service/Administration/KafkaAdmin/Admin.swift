@@ -71,16 +71,18 @@ package struct Admin: Sendable {
             return state
         }
         request.timeoutMs = self.requestTimeoutMs
-        let responses = try await self.askController(request) { $0.responses.map(\.errorCode) }.responses
-        let answers = Dictionary(responses.map { ($0.name, $0) }) { $1 }
+        let response = try await self.askController(request) { $0.responses.map(\.errorCode) }
+        let answers = Dictionary(response.responses.map { ($0.name, $0) }) { $1 }
         var errors: [String: ClientError] = [:]
         for name in names where answers[name]?.errorCode != .noError {
             errors[name] = .refused(
-                answers[name]?.errorCode ?? .unknownServerError, answers[name]?.errorMessage, "deleting topic '\(name)'")
+                answers[name]?.errorCode ?? .unknownServerError, answers[name]?.errorMessage, "deleting topic '\(name)'"
+            )
         }
-        // A quota admits a part of the topics, and the broker delays the next request until it admits more.
+        // If a quota has admitted a part of the topics, it admits more after the throttle time.
         let throttled = names.filter { answers[$0]?.errorCode == .throttlingQuotaExceeded }
         guard !throttled.isEmpty, throttled.count < names.count else { return errors }
+        try await self.cluster.pause(for: .milliseconds(Int64(response.throttleTimeMs)) + Self.retryPause)
         for name in throttled { errors[name] = nil }
         return errors.merging(try await self.deleteTopics(throttled)) { $1 }
     }
