@@ -62,16 +62,15 @@ def test_topics_are_deleted_together_as_far_as_the_quota_allows(broker: Broker) 
 
 
 @CALL_COUNTS.mark
-def test_a_shutdown_flushes_each_log_once(apus: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    for name, value in call_counts.environment(tmp_path).items():
-        monkeypatch.setenv(name, value)
-    with mirroring_broker(apus, tmp_path / "node") as broker:
-        broker.shell.run("topics create -t wide --partitions 40")
-        broker.write("wide", [{"value": b"a", "partition": index} for index in range(40)])
-        pid = broker.node.process.pid
-        before = call_counts.read(tmp_path, pid)
-        broker.node.stop()
-        calls = call_counts.read(tmp_path, pid) - before
+def test_a_shutdown_flushes_each_log_once(broker: Broker, tmp_path: Path) -> None:
+    broker.node.stop()
+    broker.node.environment |= call_counts.environment(tmp_path)
+    pid = broker.node.start().process.pid
+    broker.shell.run("topics create -t wide --partitions 40")
+    broker.write("wide", [{"value": b"a", "partition": index} for index in range(40)])
+    before = call_counts.read(tmp_path, pid)
+    broker.node.stop()
+    calls = call_counts.read(tmp_path, pid) - before
     assert calls["fsync"] + calls["fdatasync"] < 10 * 40
 
 
