@@ -1,8 +1,11 @@
 import Administration
+import Assembly
 import Client
 import Core
 import Messages
+import Metadata
 import Simulation
+import System
 import Testing
 import Wire
 
@@ -242,6 +245,62 @@ extension MirrorRouteTests {
                 source \(Self.write) -> 200 offset=4
                 \(Self.write) -> 200 message~mirror
                 until GET records?topic=orders -> 200 records.offset=[0,1,2,3,4]
+                """)
+        }
+    }
+
+    /// How often a failback of `orders` and this many more topics asks the new source for offsets.
+    private func offsetRequestCount(topicCount: Int) throws -> Double {
+        var count = 0.0
+        try self.run(canTurn: true) { api in
+            let names: [String] = (0..<topicCount).map { "t\(1000 + $0)" }
+            try api.withSource { source in
+                for name in names {
+                    try await source.createTopic(TopicDraft(name, partitionCount: 1, replicationFactor: 1))
+                }
+                try await source.waitForLeaders(of: names[topicCount - 1], partitionCount: 1)
+                try await source.cluster.append(count: 1, to: names[topicCount - 1])
+            }
+            try api.play(
+                """
+                until GET mirrors/old -> 200 copied_records=4; lag_records=0
+                POST mirrors/old/failover {} -> 200
+                until source \(Self.failBack) -> 200 step=done
+                """)
+            let metrics = try #require(api.cluster.nodes[0].node?.metrics)
+            for sample in metrics.samples(of: "apus_requests_total") where sample.labels["api"] == "ListOffsets" {
+                count += sample.value
+            }
+        }
+        return count
+    }
+
+    @Test("a failback does not compare the topics again for each change that stops some of them")
+    func manyTopics() throws {
+        let few = try self.offsetRequestCount(topicCount: 1)
+        let many = try self.offsetRequestCount(topicCount: MirrorChange.topicsMax)
+        // A comparison asks for the starts and for the ends.
+        #expect(few > 0 && many < few + 2)
+    }
+
+    @Test("a failback finds the divergence of each partition when it searches several topics together")
+    func severalTopics() throws {
+        try self.run(canTurn: true) { api in
+            try api.withSource { source in
+                try await source.createTopic(TopicDraft("bills", partitionCount: 2, replicationFactor: 1))
+                try await source.waitForLeaders(of: "bills", partitionCount: 2)
+                try await source.cluster.append(count: 1, to: "bills")
+            }
+            try api.play(
+                """
+                until GET mirrors/old -> 200 copied_records=4; lag_records=0
+                POST mirrors/old/failover {} -> 200
+                """)
+            try api.withSource { try await $0.cluster.append(count: 2, to: "orders") }
+            try api.play(
+                """
+                until source \(Self.failBack) -> 200 step=done; topics.action=[resume,cut];
+                    topics.0.partitions.diverged_at=[1,0]; topics.1.partitions.diverged_at=[3]
                 """)
         }
     }

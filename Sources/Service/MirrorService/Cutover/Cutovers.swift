@@ -41,8 +41,8 @@ package final class Cutovers: Sendable {
     ///
     /// - Parameter patterns: nil for all.
     package static func topics(_ patterns: [String]?, in status: MirrorStatus) -> [MirrorStatus.Topic] {
-        let isChosen = LinkRound.matcher(patterns ?? [".*"])
-        return status.topics.filter { $0.mirror.state != .promoted && isChosen($0.name) }
+        let isChosen = LinkRound.matcher(patterns ?? [])
+        return status.topics.filter { $0.mirror.state != .promoted && (patterns == nil || isChosen($0.name)) }
     }
 
     /// What a failover of these topics leaves behind, apart from their lag. If the source still answers, offsets and schemas are
@@ -133,8 +133,7 @@ extension Mirrors {
     ///
     /// - Parameter patterns: the link copies no new topics with such names afterwards. Nil ends the link.
     func release(_ moves: [MovedTopic], of link: MirrorLink, patterns: [String]?) async throws(MirrorRefusal)
-        -> [TopicID:
-        MirrorRefusal]
+        -> [TopicID: MirrorRefusal]
     {
         let refused = try await self.move(moves, of: link)
         let promoted = Set(moves.map(\.id)).subtracting(refused.keys)
