@@ -52,9 +52,9 @@ class CountedCluster:
         (folder / "admin.properties").write_text(
             f"bootstrap.servers=127.0.0.1:{port + LOGINS}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
             f"sasl.jaas.config={jaas(PLAIN, username='admin', password=SECRETS['admin'])}\n")
-        for name in NODES:
+        for name, offset in NODES.items():
             (folder / f"{name}.properties").write_text("\n".join(self.configs(name)) + "\n")
-            (folder / "sources" / f"{name}.properties").write_text(f"bootstrap.servers=127.0.0.1:{port + NODES[name]}\n")
+            (folder / "sources" / f"{name}.properties").write_text(f"bootstrap.servers=127.0.0.1:{port + offset}\n")
         inherited = {name: value for name, value in os.environ.items() if name != "APUS_CONTEXT"}
         self.variables = inherited | call_counts.environment(folder / "counts") | {
             "APUS_BOOTSTRAP_SERVER": f"127.0.0.1:{port}", "XDG_CONFIG_HOME": str(folder)}
