@@ -80,7 +80,7 @@ class CountedCluster:
             AUTHORIZER, "super.users=User:admin;User:ANONYMOUS", "delegation.token.secret.key=t0ken-s3cret",
             *(f"{topic}.{config}=1" for topic in internal for config in ("replication.factor", "num.partitions")),
             "transaction.state.log.min.isr=1", "share.coordinator.state.topic.min.isr=1", "group.initial.rebalance.delay.ms=0",
-            "apus.inspection.interval.ms=3600000", "default.replication.factor=1", "apus.schema.registry.enable=true",
+            "apus.inspection.interval.ms=600000", "default.replication.factor=1", "apus.schema.registry.enable=true",
             f"apus.mirror.credentials.dir={self.folder}/sources",
             f"apus.alert.allowed.urls={worker}", f"apus.connect.allowed.urls={worker}",
             *([] if name == "copy" else [f"apus.cloud.store={self.folder}/store"]),
