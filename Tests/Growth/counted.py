@@ -52,9 +52,9 @@ class CountedCluster:
         (folder / "admin.properties").write_text(
             f"bootstrap.servers=127.0.0.1:{port + LOGINS}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
             f"sasl.jaas.config={jaas(PLAIN, username='admin', password=SECRETS['admin'])}\n")
-        for name in NODES:
+        for name, offset in NODES.items():
             (folder / f"{name}.properties").write_text("\n".join(self.configs(name)) + "\n")
-            (folder / "sources" / f"{name}.properties").write_text(f"bootstrap.servers=127.0.0.1:{port + NODES[name]}\n")
+            (folder / "sources" / f"{name}.properties").write_text(f"bootstrap.servers=127.0.0.1:{port + offset}\n")
         inherited = {name: value for name, value in os.environ.items() if name != "APUS_CONTEXT"}
         self.variables = inherited | call_counts.environment(folder / "counts") | {
             "APUS_BOOTSTRAP_SERVER": f"127.0.0.1:{port}", "XDG_CONFIG_HOME": str(folder)}
@@ -80,7 +80,7 @@ class CountedCluster:
             AUTHORIZER, "super.users=User:admin;User:ANONYMOUS", "delegation.token.secret.key=t0ken-s3cret",
             *(f"{topic}.{config}=1" for topic in internal for config in ("replication.factor", "num.partitions")),
             "transaction.state.log.min.isr=1", "share.coordinator.state.topic.min.isr=1", "group.initial.rebalance.delay.ms=0",
-            "apus.inspection.interval.ms=3600000", "default.replication.factor=1", "apus.schema.registry.enable=true",
+            "apus.inspection.interval.ms=600000", "default.replication.factor=1", "apus.schema.registry.enable=true",
             f"apus.mirror.credentials.dir={self.folder}/sources",
             f"apus.alert.allowed.urls={worker}", f"apus.connect.allowed.urls={worker}",
             *([] if name == "copy" else [f"apus.cloud.store={self.folder}/store"]),
