@@ -61,7 +61,7 @@ package struct Admin: Sendable {
 
     /// Deletes one of the `batches` of distinct topics. Returns the errors of those that remain.
     ///
-    /// - Throws: the errors of `ClusterClient.request`. Topics may have been deleted.
+    /// - Throws: the errors of `ClusterClient.request` if no topic has a response. Topics may have been deleted.
     package func deleteTopics(_ names: [String]) async throws(ClientError) -> [String: ClientError] {
         var request = DeleteTopicsRequest()
         request.topicNames = names
@@ -82,9 +82,14 @@ package struct Admin: Sendable {
         // If a quota has admitted a part of the topics, it admits more after the throttle time.
         let throttled = names.filter { answers[$0]?.errorCode == .throttlingQuotaExceeded }
         guard !throttled.isEmpty, throttled.count < names.count else { return errors }
-        try await self.cluster.pause(for: .milliseconds(Int64(response.throttleTimeMs)) + Self.retryPause)
-        for name in throttled { errors[name] = nil }
-        return errors.merging(try await self.deleteTopics(throttled)) { $1 }
+        do throws(ClientError) {
+            try await self.cluster.pause(for: .milliseconds(Int64(response.throttleTimeMs)) + Self.retryPause)
+            let later = try await self.deleteTopics(throttled)
+            for name in throttled { errors[name] = later[name] }
+        } catch {
+            for name in throttled { errors[name] = error }
+        }
+        return errors
     }
 
     /// The metadata of these topics, or of all, sorted by name. Topics that do not exist are omitted.
