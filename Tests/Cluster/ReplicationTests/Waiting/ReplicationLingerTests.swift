@@ -20,6 +20,31 @@ import Testing
         #expect(linger.appended(waking: self.fetches(6), now: self.at(15)) == .wake)
     }
 
+    @Test("a follower's append ends the linger only in its second half")
+    func earlyEnd() {
+        var linger = ReplicationLinger(interval: .milliseconds(10))
+        #expect(linger.appended(waking: self.fetches(1), now: self.at(0)) == .wake)
+        #expect(linger.appended(waking: self.fetches(2), now: self.at(1)) == .setTimer(self.at(10)))
+        let earlyMax = linger.earlyMax
+        #expect(linger.release(now: self.at(4), ifDueBy: self.at(4) + earlyMax) == [])
+        #expect(linger.isLingering)
+        #expect(linger.release(now: self.at(5), ifDueBy: self.at(5) + earlyMax) == self.fetches(2))
+        #expect(!linger.isLingering)
+    }
+
+    @Test("the timer of a linger that has ended early leaves the next one to its own timer")
+    func earlierTimer() {
+        var linger = ReplicationLinger(interval: .milliseconds(10))
+        #expect(linger.appended(waking: self.fetches(1), now: self.at(0)) == .wake)
+        #expect(linger.appended(waking: self.fetches(2), now: self.at(1)) == .setTimer(self.at(10)))
+        #expect(linger.release(now: self.at(6)) == self.fetches(2))
+        #expect(linger.appended(waking: self.fetches(3), now: self.at(7)) == .setTimer(self.at(16)))
+        // Both timers are late.
+        #expect(linger.release(now: self.at(20), ifDueBy: self.at(10)) == [])
+        #expect(linger.release(now: self.at(20), ifDueBy: self.at(16)) == self.fetches(3))
+        #expect(linger.release(now: self.at(20), ifDueBy: self.at(16)) == [])
+    }
+
     @Test("only small requests after a long pause may linger")
     func urgency() {
         let linger = Interval.milliseconds(5)

@@ -1,6 +1,7 @@
 import Core
 import Glibc
 import Log
+import Replication
 import SimulatedStorage
 import Synchronization
 import System
@@ -48,15 +49,17 @@ struct LogWriterTests {
         try Partition.leader(on: fileSystem, time: self.host.wallClock, writer: self.writer)
     }
 
-    private func append(_ byteCount: Int, to partition: Partition) throws -> AppendReply {
+    private func append(
+        _ byteCount: Int, to partition: Partition, acks: Int16 = 1, urgency: AppendUrgency = .immediate
+    ) throws -> AppendReply {
         var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
         let value = ByteSlice([UInt8](repeating: 1, count: byteCount))
         builder.append(timestamp: self.host.wallClock, key: nil, value: value)
         let bytes = try #require(try builder.finish(scratch: CompressionScratch()))
         let view = try RecordBatchView(at: bytes)
         return partition.append(
-            LeaderBatch(header: view.header, records: view.records), requiredAcks: 1, waiter: nil, now: self.host.now,
-            time: self.host.wallClock)
+            LeaderBatch(header: view.header, records: view.records), requiredAcks: acks, waiter: nil, urgency: urgency,
+            now: self.host.now, time: self.host.wallClock)
     }
 
     @Test("a producer waits when its log has more than 2 MiB to write")
@@ -186,6 +189,41 @@ struct LogWriterTests {
         let waiting = try self.written(100_000, replicas: [1, 2], by: writer)
         for _ in 0..<12 { _ = try self.written(100_000, replicas: [1], by: writer) }
         #expect(waiting.keptByteCount == 128 << 10)
+    }
+
+    @Test("settling a leader keeps the batches that wait for followers")
+    func settling() throws {
+        let partition = try self.written(100_000, replicas: [1, 2], by: self.writer)
+        try partition.settle()
+        #expect(partition.keptByteCount == 128 << 10)
+    }
+
+    enum PostponementEnd: CaseIterable {
+        case secondRead, acknowledgement, urgentAppend, tick
+    }
+
+    @Test("the write of lingering records outlasts a follower's first read", arguments: PostponementEnd.allCases)
+    func postponement(end: PostponementEnd) throws {
+        func fetch(from offset: Offset) -> FollowerFetch {
+            FollowerFetch(
+                replicaID: 2, brokerEpoch: 10, fetchOffset: offset, logStartOffset: 0, currentLeaderEpoch: 1,
+                lastFetchedEpoch: nil)
+        }
+        let budget = FetchBudget(bytesMax: 1 << 20, minOneBatch: true)
+        let partition = try self.written(100, replicas: [1, 2], by: self.writer)
+        #expect(try self.append(100, to: partition, acks: -1, urgency: .mayLinger).error == .noError)
+        let first = partition.fetch(fetch(from: 1), budget: budget, now: self.host.now)
+        #expect(first.mayLinger && first.byteCount > 100)
+        self.host.run()
+        #expect(!partition.isWritten)
+        switch end {
+        case .secondRead: _ = partition.fetchAgain(fetch(from: 1), budget: budget)
+        case .acknowledgement: _ = partition.fetch(fetch(from: 2), budget: budget, now: self.host.now)
+        case .urgentAppend: _ = try self.append(100, to: partition, acks: -1)
+        case .tick: partition.tick(now: self.host.now)
+        }
+        self.host.run()
+        #expect(partition.isWritten)
     }
 
     @Test("a log that was not written between two ticks keeps nothing")
