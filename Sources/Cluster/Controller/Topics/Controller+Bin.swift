@@ -188,9 +188,13 @@ extension RecordDraft {
     ///
     /// - Returns: false if there is more to do.
     mutating func sweepBin(time: Timestamp) -> Bool {
+        // This runs each second, and rarely finds anything.
+        let entries = self.image.bin.values
+        let isOverfull = entries.reduce(0) { $0 + $1.weight } > Self.binWeightMax
+        guard isOverfull || entries.contains(where: { $0.expiry <= time }) else { return true }
         var kept: [Account: ArraySlice<BinEntry>] = [:]
         var weights: [Account: Int] = [:]
-        for entry in self.image.bin.values.oldestFirst {
+        for entry in entries.oldestFirst {
             guard self.records.count < Controller.electionsMax else { return false }
             if entry.expiry <= time {
                 self.purge(entry.topicID)
