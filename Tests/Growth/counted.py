@@ -127,6 +127,9 @@ class CountedCluster:
             case ["stop", name]:
                 self.nodes[name].terminate()
                 return self.wait(self.nodes.pop(name)) == 0, ""
+            case ["rest", seconds]:
+                time.sleep(int(seconds))
+                return True, ""
             case ["erase", name]:
                 shutil.rmtree(self.folder / name)
                 return True, ""
