@@ -18,7 +18,9 @@ extension String {
     package var printableLines: String { self.escaping(keepsLineFeeds: true) }
 
     private func escaping(keepsLineFeeds: Bool) -> String {
-        func isEscaped(_ scalar: Unicode.Scalar) -> Bool { scalar.controlsTerminal && !(keepsLineFeeds && scalar == "\n") }
+        func isEscaped(_ scalar: Unicode.Scalar) -> Bool {
+            scalar.controlsTerminal && !(keepsLineFeeds && scalar == "\n")
+        }
         guard self.unicodeScalars.contains(where: isEscaped) else { return self }
         var result = ""
         for scalar in self.unicodeScalars {

@@ -4,6 +4,7 @@ import ctypes
 import itertools
 import mmap
 import random
+import resource
 import socket
 import ssl
 import tempfile
@@ -12,7 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from cluster import Cluster, create_topic, free_port
+from cluster import Cluster, create_topic, free_port, log, wait_until
 from confluent_kafka.admin import AdminClient, NewTopic
 from records import consume, produce
 from wire import Wire, batch
@@ -68,6 +69,17 @@ def test_only_a_replica_with_a_consumer_fills_the_page_cache(on_disk: Cluster, u
     for topic in ("unread", "read"):
         assert is_intact(topic)
         assert len({path.read_bytes() for path in segments(on_disk, topic)}) == 1
+
+
+def test_a_limit_for_the_size_of_files_is_named(on_disk: Cluster) -> None:
+    create_topic(AdminClient(on_disk.settings()), NewTopic("limited", 1, replica_assignment=[[0, 1, 2]]))
+    resource.prlimit(on_disk.processes[2].pid, resource.RLIMIT_FSIZE, (2_000_123, 2_000_123))
+    values = [bytes([index]) * 700_000 for index in range(5)]
+    produce(on_disk.settings(), "limited", values, batched=False)
+    wait_until(lambda: on_disk.processes[2].poll() is not None, 30, "the node without a working log directory ends")
+    assert on_disk.processes.pop(2).returncode == 1
+    assert "File too large" in log(on_disk, 2)
+    assert consume(on_disk.settings(), "limited", len(values)) == values
 
 
 class SlowTLS:

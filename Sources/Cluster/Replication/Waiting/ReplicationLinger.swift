@@ -24,7 +24,7 @@ package enum AppendUrgency: Equatable, Sendable {
 /// Lets the records of many occasional producers share one fetch of each follower.
 ///
 /// Otherwise each of their requests causes a round trip to every follower, which costs five times as much as the request.
-/// For such records, a broker wakes fetches at most once in `interval`. After a quiet interval they do not wait at all.
+/// For such records, a broker wakes fetches about once in `interval`. After a quiet interval they do not wait at all.
 ///
 /// Transitions: idle -> lingering (`appended` within an interval) -> idle (`release`).
 package struct ReplicationLinger: Sendable {

@@ -10,7 +10,7 @@ package struct FetchReply: Sendable {
     package var lastStableOffset: Offset = .unknown
     package var logStartOffset: Offset = .unknown
     package var records = ReplyRecords.none
-    /// Where the read began in the local log; nil if they are not from there.
+    /// Where the read began in the local log; nil if the records are not from there.
     private var position: LogPosition?
     /// Nil unless the records may be in a file.
     fileprivate var check: RecordCheck?
@@ -329,7 +329,7 @@ extension Partition.State {
     }
 
     fileprivate mutating func followerRead(_ reply: FetchReply, from offset: Offset) {
-        // A fetch that lingers reads again when it takes the records. If it takes them at once, the next one acknowledges them.
+        // A fetch that lingers reads again when it takes the records. If it takes them at once, the follower's next fetch acknowledges them.
         if !reply.mayLinger || offset > self.replica.storedEnd { self.announced.isPostponed = false }
         if reply.records.needsDisk, offset >= reply.highWatermark { self.cache.note(.follower) }
     }

@@ -10,7 +10,7 @@ extension Partition {
     struct AnnouncedWrites {
         var changeCount = 0
         var byteCount = 0
-        /// The later changes are lingering records with `acks=all`. Their write begins when a follower fetches them, because
+        /// The later changes are lingering records with `acks=all`. Their write begins when a follower takes or acknowledges them, because
         /// they cannot be acknowledged earlier.
         var isPostponed = false
 
