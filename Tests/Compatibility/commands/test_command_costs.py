@@ -35,6 +35,24 @@ def test_describing_groups_takes_a_fetch_for_each_lag_and_each_log_of_offsets(br
     assert requests(broker, "Fetch") == COUNT + 2
 
 
+@pytest.mark.parametrize("inspects", ["true", "false"])
+def test_large_first_records_do_not_inflate_the_size_of_a_lag(apus: str, tmp_path: Path, inspects: str) -> None:
+    with mirroring_broker(apus, tmp_path / "node", lambda port: [f"apus.inspection.enable={inspects}"]) as broker:
+        broker.shell.run("topics create -t orders --partitions 1")
+        broker.write("orders", [{"value": b"a" * 500_000}])
+        broker.write("orders", [{"value": b"a" * 80}] * 300)
+        broker.commit("lg", TopicPartition("orders", 0, 0))
+        [row] = broker.shell.json("groups describe -g lg")["partitions"]
+        size = sum(file.stat().st_size for file in tmp_path.glob("node/**/orders-0/*.log"))
+        assert (row["lag"], row["estimatedLagBytes"]) == (301, size)
+        if inspects == "true":
+            broker.write("orders", [{"value": b"a"}])
+            broker.write("orders", [{"value": b"a" * 500_000}])
+            broker.commit("lg", TopicPartition("orders", 0, 301))
+            [row] = broker.shell.json("groups describe -g lg")["partitions"]
+            assert row["estimatedLagBytes"] == sum(file.stat().st_size for file in tmp_path.glob("node/**/orders-0/*.log")) - size
+
+
 def test_topics_are_described_together(broker: Broker) -> None:
     for index in range(COUNT):
         broker.shell.run(f"topics create -t t{index} --partitions 1 --config retention.ms={index + 1}000000")

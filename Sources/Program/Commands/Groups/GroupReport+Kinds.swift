@@ -3,8 +3,9 @@ import Client
 import Configuration
 package import Core
 import Inspection
+import Metadata
 
-// What `apus groups describe` shows only for share groups and streams groups.
+// What `apus groups describe` learns from the route of a group, and shows only for share groups and streams groups.
 extension GroupReport {
     /// What the leader of a partition is delivering to a share group.
     struct Delivery: Hashable, Sendable {
@@ -25,21 +26,36 @@ extension GroupReport {
     package mutating func add(details: JSONValue) {
         self.obstacle = details.text("not_ready")
         var deliveries: [TopicPartition: Delivery] = [:]
+        var lags: [TopicPartition: PartitionLag] = [:]
         for entry in details["offsets"]?.array ?? [] {
             guard let topic = entry.text("topic"), let index = entry.count("partition") else { continue }
+            let partition = TopicPartition(topic: topic, partition: PartitionIndex(Int32(clamping: index)))
+            lags[partition] = entry["lag"].map { lag in
+                PartitionLag(
+                    records: nil, bytes: lag.text("bytes").flatMap { Int64($0) },
+                    milliseconds: Self.milliseconds(lag["seconds"]))
+            }
+            guard self.group.kind == .share else { continue }
             var jobs: [String: Int64] = [:]
             for name in Self.outcomes + ["delayed", "awaiting_letter"] {
                 if let count = entry["jobs"]?.text(name) { jobs[name] = Int64(count) }
             }
-            deliveries[TopicPartition(topic: topic, partition: PartitionIndex(Int32(clamping: index)))] = Delivery(
+            deliveries[partition] = Delivery(
                 inFlight: entry.text("in_flight").flatMap { Int64($0) },
                 redelivered: entry.text("redelivered").flatMap { Int64($0) },
                 givenUp: entry.text("given_up").flatMap { Int64($0) },
                 lastGivenUp: entry.text("last_given_up").flatMap { Int64($0) },
-                stalledFor: entry["stalled_seconds"]?.number.flatMap { Int64(exactly: ($0 * 1000).rounded()) },
+                stalledFor: Self.milliseconds(entry["stalled_seconds"]),
                 jobs: jobs, letterProblem: entry["jobs"]?.text("letter_problem"))
         }
-        for index in self.rows.indices { self.rows[index].delivery = deliveries[self.rows[index].partition] }
+        for index in self.rows.indices {
+            self.rows[index].delivery = deliveries[self.rows[index].partition]
+            self.rows[index].reported = lags[self.rows[index].partition]
+        }
+    }
+
+    private static func milliseconds(_ seconds: JSONValue?) -> Int64? {
+        seconds?.number.flatMap { Int64(exactly: ($0 * 1000).rounded()) }
     }
 
     /// The line with the outcomes of a share group's jobs; empty if the brokers do not tell them.

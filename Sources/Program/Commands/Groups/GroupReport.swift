@@ -17,8 +17,12 @@ package struct GroupReport: Hashable, Sendable {
         var hasLeader = true
         /// The member that reads the partition, or one of those in a share group; nil if there is none.
         var owner: DescribedGroup.Member?
-        /// A sample of the first unread records.
+        /// The lag as the partition's leader has measured it, if a broker has told.
+        var reported: PartitionLag?
+        /// A sample of the first unread records, for what `reported` lacks.
         var unread: UnreadSample?
+        /// The size of the leader's log if it has all unread records. It limits an estimate from the sample.
+        var logBytes: Int64?
         /// The timestamp of the last record if the partition has no lag.
         var idleSince: Timestamp?
         /// The time of the last commit if the partition has no owner.
@@ -38,11 +42,28 @@ package struct GroupReport: Hashable, Sendable {
         /// The age of the first unread record in milliseconds.
         func lagTime(now: Timestamp) -> Int64? { self.measured(now: now).milliseconds }
 
+        /// The first unread offset; nil if it is unknown or the group has read everything.
+        var unreadStart: Offset? {
+            guard let position = self.committed ?? self.logStart, position >= 0, position < self.end else { return nil }
+            return position
+        }
+
+        /// Whether the sample is smaller than the lag. The other records can have any size.
+        var isExtrapolated: Bool {
+            guard let start = self.unreadStart, let unread = self.unread else { return false }
+            return unread.offsetCount < self.end - start
+        }
+
         private func measured(now: Timestamp) -> PartitionLag {
             let position = self.committed ?? self.logStart
-            let log = position.flatMap { self.unread?.log(from: $0, to: self.end) } ?? UnreadLog(end: self.end)
-            let lag = PartitionLag(committed: position, log: log, now: now)
-            return self.share.map { lag.ofQueue(unfinished: $0.lag) } ?? lag
+            var log = position.flatMap { self.unread?.log(from: $0, to: self.end) } ?? UnreadLog(end: self.end)
+            if self.isExtrapolated, let estimate = log.bytes { log.bytes = self.logBytes.map { min($0, estimate) } }
+            var lag = PartitionLag(committed: position, log: log, now: now)
+            if let share = self.share { lag = lag.ofQueue(unfinished: share.lag) }
+            guard let reported = self.reported, lag.records ?? 0 > 0 else { return lag }
+            lag.bytes = reported.bytes ?? lag.bytes
+            lag.milliseconds = reported.milliseconds ?? lag.milliseconds
+            return lag
         }
     }
 
@@ -94,12 +115,13 @@ package struct GroupReport: Hashable, Sendable {
 
     static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         try GroupsCommand.checkSelection(parsed)
+        let showsLag = parsed.has("--json") || !parsed.has("--state") && !parsed.has("--members")
         let (reports, problems) = try ClientSession.administer(parsed) { admin in
             var reports: [GroupReport] = []
             var problems: [String] = []
             for id in try await GroupsCommand.selectedGroups(parsed, admin, ofAllKinds: true) {
                 do {
-                    if let report = try await self.make(id, admin) {
+                    if let report = try await self.make(id, showsLag: showsLag, admin) {
                         reports.append(report)
                         if !parsed.has("--state"), !parsed.has("--members") { problems += report.gaps }
                     } else if !parsed.has("--all-groups") {
@@ -145,7 +167,7 @@ package struct GroupReport: Hashable, Sendable {
     /// The timeout for samples. Values that are unknown by then are not shown.
     private static let sampleMax = Interval.seconds(5)
 
-    private static func make(_ id: String, _ admin: Admin) async throws -> GroupReport? {
+    private static func make(_ id: String, showsLag: Bool, _ admin: Admin) async throws -> GroupReport? {
         guard let group = try await admin.describeGroup(id) else { return nil }
         let isQueue = group.kind == .share
         let shares = isQueue ? try await admin.shareOffsets(of: id, mayBePartial: true) : [:]
@@ -159,25 +181,64 @@ package struct GroupReport: Hashable, Sendable {
         var logStarts = Dictionary(uniqueKeysWithValues: unowned.map { ($0, Offset.unknown) })
         let readable = logStarts.filter { ends[$0.key] != nil }.mapValues { _ in StartPosition.earliest }
         for (partition, found) in try await admin.listOffsets(readable) { logStarts[partition] = found.offset }
-        var starts: [TopicPartition: Offset] = [:]
         var idle: [TopicPartition: StartPosition] = [:]
         for (partition, end) in ends {
             guard let offset = logStarts[partition] ?? committed[partition], offset >= 0 else { continue }
             // Timestamp -3 requests the record with the latest timestamp (KIP-734).
-            if offset < end { starts[partition] = offset } else { idle[partition] = .timestamp(-3) }
+            if offset >= end { idle[partition] = .timestamp(-3) }
         }
         let newest = try await self.newestTimes(idle, admin)
-        let unread = await UnreadSampler.samples(from: starts, admin.cluster, timeout: self.sampleMax)
         var report = GroupReport(
-            group, committed: committed, ends: ends, unread: unread, newest: newest, shares: shares,
+            group, committed: committed, ends: ends, unread: [:], newest: newest, shares: shares,
             leaderless: Set(leaders.filter { $0.value < 0 }.keys), logStarts: logStarts, now: WallClock.now())
-        guard isQueue || group.isNotReady else { return report }
-        do {
-            report.add(details: try await RouteCall(admin: admin).json("GET", "/group", query: ["id": id]))
-        } catch {
-            // Only brokers that inspect have this route. Its figures are then unknown.
+        let needsSizes = showsLag && report.rows.contains { $0.unreadStart != nil }
+        let impatient = Admin(admin.cluster, timeout: min(admin.timeout, self.sampleMax))
+        if isQueue || group.isNotReady || needsSizes {
+            let call = RouteCall(admin: isQueue || group.isNotReady ? admin : impatient)
+            do {
+                report.add(details: try await call.json("GET", "/group", query: ["id": id]))
+            } catch {
+                // Only brokers that inspect have this route. Its figures are then estimated or unknown.
+            }
         }
+        if needsSizes { await report.addEstimates(leaders: leaders, impatient) }
         return report
+    }
+
+    /// Samples the partitions whose lag no broker has measured, and asks their leaders for the sizes of the logs.
+    private mutating func addEstimates(leaders: [TopicPartition: NodeID], _ admin: Admin) async {
+        var starts: [TopicPartition: Offset] = [:]
+        for row in self.rows where row.reported?.bytes == nil || row.reported?.milliseconds == nil {
+            starts[row.partition] = row.unreadStart
+        }
+        guard !starts.isEmpty else { return }
+        let samples = await UnreadSampler.samples(from: starts, admin.cluster, timeout: Self.sampleMax)
+        for index in self.rows.indices { self.rows[index].unread = samples[self.rows[index].partition] }
+        let extrapolated = self.rows.filter(\.isExtrapolated).map(\.partition)
+        guard !extrapolated.isEmpty else { return }
+        let wanted = Dictionary(grouping: extrapolated) { leaders[$0] ?? NodeID.none }
+        let outcomes = await admin.onEach(of: Array(wanted.keys)) { leader async throws(ClientError) in
+            try await admin.describeLogDirectories(of: leader, partitions: wanted[leader])
+        }
+        var sizes: [TopicPartition: Int64] = [:]
+        for directory in outcomes.flatMap({ $0.value?.directories ?? [] }) {
+            for replica in directory.replicas where !replica.isFuture { sizes[replica.name] = replica.size }
+        }
+        do throws(ClientError) {
+            // Timestamp -4 requests the first offset on the leader's disk (KIP-405). Earlier records are in the store.
+            for (partition, local) in try await admin.listOffsets(sizes.mapValues { _ in StartPosition.timestamp(-4) })
+            {
+                if let start = starts[partition], start < local.offset { sizes[partition] = nil }
+            }
+        } catch {
+            // Brokers without tiered storage do not support this request.
+            guard error.code == .refused(.unsupportedVersion) || error.code == .refused(.invalidRequest) else { return }
+        }
+        for (index, row) in self.rows.enumerated() {
+            // A size below that of the sample is not the size of the whole log.
+            guard let size = sizes[row.partition], size >= row.unread?.bytes ?? 0 else { continue }
+            self.rows[index].logBytes = size
+        }
     }
 
     private static func addCommitTimes(to reports: inout [GroupReport], _ admin: Admin) async {

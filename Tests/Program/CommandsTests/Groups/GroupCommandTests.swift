@@ -39,6 +39,20 @@ struct GroupCommandTests {
                 """)
     }
 
+    @Test("The size of a lag is the broker's figure, and a sample is not extrapolated without a limit")
+    func lagBytes() throws {
+        let group = DescribedGroup(
+            id: "lg", state: "Empty", protocolType: "consumer", protocolName: "", coordinator: 2, members: [])
+        var report = GroupReport(
+            group, committed: [Self.partition(0): 0], ends: [Self.partition(0): 310],
+            unread: [Self.partition(0): UnreadSample(firstTime: 1000, bytes: 500_072, offsetCount: 1)], newest: [:],
+            now: 6000)
+        #expect(report.text.hasSuffix("Total lag 310, waiting for 5 s\n"))
+        let details = #"{"offsets":[{"topic":"orders","partition":0,"lag":{"bytes":"700","seconds":4}}]}"#
+        report.add(details: try #require(JSONValue(Array(details.utf8))))
+        #expect(report.text.hasSuffix("Total lag 310, about 700 B, waiting for 4 s\n"))
+    }
+
     @Test("Partitions whose share state is unknown for one reason make one complaint")
     func gaps() {
         let group = DescribedGroup(
