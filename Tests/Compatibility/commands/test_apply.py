@@ -242,6 +242,14 @@ def test_the_record_of_the_sets_is_protected(files):
     assert "protected against deletion" in files.shell.error("topics delete -t __apus_apply")
 
 
+def test_commands_treat_the_record_of_the_sets_as_internal(files):
+    files.declare("a")
+    files.run()
+    assert "__apus_apply" in files.shell.json("topics list")
+    assert "__apus_apply" not in files.shell.json("topics list --exclude-internal")
+    assert files.shell.json("topics delete -t __apus_app.* --if-exists") == []
+
+
 def test_tiered_and_cloud_topics_match_their_export(files, tmp_path):
     files.write("""
 - {kind: Topic, name: NAME-tiered, config: {remote.storage.enable: true, local.retention.ms: 1000}}

@@ -31,9 +31,13 @@ package struct TopicMetadata: Hashable, Sendable {
     package var name: String
     /// Zero if the broker does not support topic ids.
     package var id: TopicID
+    /// Whether the broker says so, or the topic is `applyTopic`.
     package var isInternal: Bool = false
     /// Ordered by index, from 0.
     package var partitions: [DescribedPartition]
+
+    /// The topic in which `apus apply` records its sets. Clients create and write it, so brokers report it as ordinary.
+    package static let applyTopic = "__apus_apply"
 }
 
 /// The metadata of a cluster, collected from responses of different age. For each partition, the leader with the
@@ -97,7 +101,8 @@ package struct ClientMetadata: Equatable, Sendable {
         self.forget(name)
         self.failures[name] = nil
         self.topics[name] = TopicMetadata(
-            name: name, id: topic.topicId, isInternal: topic.isInternal, partitions: partitions)
+            name: name, id: topic.topicId, isInternal: topic.isInternal || name == TopicMetadata.applyTopic,
+            partitions: partitions)
         if topic.topicId != .zero { self.names[topic.topicId] = name }
     }
 

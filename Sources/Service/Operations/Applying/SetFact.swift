@@ -77,7 +77,7 @@ struct UnknownRecord: Sendable {
 struct FactLog {
     let admin: Admin
 
-    fileprivate static let topic = "__apus_apply"
+    fileprivate static let topic = TopicMetadata.applyTopic
     /// Half of the topic's `max.message.bytes`.
     private static let batchBytesMax = 512 << 10
 
