@@ -614,3 +614,12 @@ def test_an_old_source_refuses_a_wrong_password(apus, tmp_path, target):
         mirror.file.write_text(mirror.file.read_text().replace(SECRETS["alice"], SECRETS["carol"]))
         error = mirror.run("create", *mirror.selection, code=1).stderr
         assert "login" in error.lower() or "authentication" in error.lower()
+
+
+def test_a_promoted_mirror_whose_topics_are_deleted_expects_no_more(mirror):
+    topic = mirror.topic()
+    mirror.create()
+    wait_until(lambda: mirror.target.offsets(topic) == [0], 20, "the topic is copied")
+    mirror.run("failover")
+    mirror.target.shell.run(f"topics delete -t {topic}")
+    wait_until(lambda: "It has no topics.\n" in mirror.run("status").stdout, 10, "the status says so")

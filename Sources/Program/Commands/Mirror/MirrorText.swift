@@ -122,7 +122,7 @@ enum MirrorText {
         let notes: [String] =
             self.listed("Problems:", problems) + self.listed("Emptied like the source, without a comparison:", emptied)
         return head + ".\n" + (excluded.isEmpty ? "" : "It begins no copy of \(excluded).\n")
-            + (topics.isEmpty ? "It has no topics yet.\n" : table.text)
+            + (topics.isEmpty ? "It has no topics.\n" : table.text)
             + self.text(notes) + rest
     }
 

@@ -92,7 +92,7 @@ const topicColumns = [
 function topicTable(view, { topics }) {
   const rows = topics.toSorted((a, b) => Number(!a.problem) - Number(!b.problem));
   const page = localPage(view, rows, ({ topic, state }) => `${topic} ${state}`);
-  return pagedTable(view, "topics", page, topicColumns, empty("No topics yet"));
+  return pagedTable(view, "topics", page, topicColumns, empty("No topics"));
 }
 
 /** @param {View} view @param {API.Mirror} mirror */
