@@ -59,10 +59,12 @@ package struct Admin: Sendable {
         if let error = try await self.deleteTopics([name])[name] { throw error }
     }
 
-    /// Deletes one of the `batches` of distinct topics. Returns the errors of those that remain.
+    /// Deletes one of the `batches` of distinct topics. Returns the errors of those that remain, which include
+    /// those that a quota does not admit within `timeout`.
     ///
     /// - Throws: the errors of `ClusterClient.request` if no topic has a response. Topics may have been deleted.
     package func deleteTopics(_ names: [String]) async throws(ClientError) -> [String: ClientError] {
+        let deadline = self.cluster.now + self.timeout
         var request = DeleteTopicsRequest()
         request.topicNames = names
         request.topics = names.map { name in
@@ -81,10 +83,12 @@ package struct Admin: Sendable {
         }
         // If a quota has admitted a part of the topics, it admits more after the throttle time.
         let throttled = names.filter { answers[$0]?.errorCode == .throttlingQuotaExceeded }
-        guard !throttled.isEmpty, throttled.count < names.count else { return errors }
+        let pause = Interval.milliseconds(Int64(response.throttleTimeMs)) + Self.retryPause
+        let resumption = self.cluster.now + pause
+        guard !throttled.isEmpty, throttled.count < names.count, resumption < deadline else { return errors }
         do throws(ClientError) {
-            try await self.cluster.pause(for: .milliseconds(Int64(response.throttleTimeMs)) + Self.retryPause)
-            let later = try await self.deleteTopics(throttled)
+            try await self.cluster.pause(for: pause)
+            let later = try await Admin(self.cluster, timeout: deadline - resumption).deleteTopics(throttled)
             for name in throttled { errors[name] = later[name] }
         } catch {
             for name in throttled { errors[name] = error }

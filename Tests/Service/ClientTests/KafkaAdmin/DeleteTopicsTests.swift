@@ -38,4 +38,25 @@ struct DeleteTopicsTests {
         #expect(errors.keys.sorted() == (laterRequestFails ? ["b", "c"] : ["b"]))
         #expect(errors["b"]?.code == .refused(.policyViolation))
     }
+
+    @Test("topics that a quota admits only after the timeout are refused without another request")
+    func quotaBeyondTimeout() async throws {
+        var throttled = Self.response([("a", .noError), ("b", .throttlingQuotaExceeded)])
+        throttled.throttleTimeMs = 31_000
+        let response = throttled
+        let requestCount = Mutex(0)
+        let broker = try FakeBroker { request in
+            guard request.key == .deleteTopics else { return .usual }
+            requestCount.withLock { $0 += 1 }
+            return .message(response)
+        }
+        defer { broker.stop() }
+        let runtime = try ClientRuntime()
+        defer { runtime.stop() }
+        let cluster = ClusterClient(broker.configuration, runtime: runtime)
+        defer { cluster.close() }
+        let errors = try await Admin(cluster, timeout: .seconds(30)).deleteTopics(["a", "b"])
+        #expect(errors.mapValues(\.code) == ["b": .refused(.throttlingQuotaExceeded)])
+        #expect(requestCount.withLock { $0 } == 1)
+    }
 }
