@@ -608,6 +608,7 @@ struct IdleLinkTests {
         topic.topicId = TopicID(KafkaUUID(high: 1, low: 2))
         var partition = PartitionRecord()
         partition.topicId = topic.topicId
+        partition.partitionId = 0
         partition.replicas = [1]
         partition.isr = [1]
         partition.leader = 1

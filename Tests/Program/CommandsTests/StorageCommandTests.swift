@@ -132,7 +132,10 @@ struct StorageCommandTests {
         [[]] + command.commands.flatMap { child in self.paths(below: child).map { [child.name] + $0 } }
     }
 
-    @Test("every command has a help page", arguments: Self.paths(below: ApusProgram.declaration))
+    /// `simulate` would replace this process with another program.
+    @Test(
+        "every command has a help page",
+        arguments: Self.paths(below: ApusProgram.declaration).filter { $0 != ["simulate"] })
     func help(path: [String]) {
         let written = Mutex("")
         let terminal = Terminal(

@@ -1,7 +1,9 @@
 import Administration
+import Assembly
 import Client
 import Core
 import RecordsAPI
+import Replicas
 import Simulation
 import Testing
 
@@ -51,18 +53,18 @@ struct RedriveTests {
     /// Ends a redrive of the job a when the job is appended, and before its letter is settled.
     private func interruptAfterAppend(_ api: APICluster) throws {
         try self.write(api, offset: 0, copy: "a")
-        let makeKafka = api.makeKafka
-        let hasFinished = try api.withKafka { kafka -> Bool in
-            let own = makeKafka()
-            async let result = Self.redrive(own)
-            let jobs = TopicPartition(topic: "t", partition: 0)
-            while try await Admin(kafka).listOffsets([jobs: StartPosition.latest])[jobs]?.offset != Offset(4) {
-                try await kafka.pause(for: .microseconds(50))
+        let own = api.makeKafka()
+        // The task runs on this thread.
+        nonisolated(unsafe) var hasFinished: Bool?
+        Task { hasFinished = await Self.redrive(own) }
+        try api.wait(until: "the job is appended") {
+            api.cluster.nodes.contains { node in
+                node.node?.replicas.contains { $0.topicPartition.topic == "t" && $0.figures.logEndOffset == 4 } == true
             }
-            own.close()
-            return await result
         }
-        try #require(!hasFinished)
+        own.close()
+        try api.wait(until: "the redrive has ended") { hasFinished != nil }
+        try #require(hasFinished == false)
         try api.play("until GET group/dead-letters?id=q -> 200 data.interrupted=[true]")
     }
 

@@ -97,7 +97,6 @@ import Wire
             return [Int(try #require(partition).offset.rawValue), self.node.machine.jobCount - start]
         }
         #expect(try search(-1) == [1, 0])
-        // The second job is that of the page cache.
-        #expect(try search(1) == [0, 2])
+        #expect(try search(1) == [0, 1])
     }
 }

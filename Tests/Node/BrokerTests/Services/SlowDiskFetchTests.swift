@@ -19,10 +19,10 @@ struct SlowDiskFetchTests {
         self.peer = RawPeer(self.node)
     }
 
-    /// Writes a batch that is too large to stay in memory.
+    /// Writes a batch, and waits until the idle log has released its memory.
     private func write(to topic: String) throws {
         try self.node.put([("k", String(repeating: "v", count: 40_000))], to: topic)
-        _ = self.node.machine.run(for: .milliseconds(100)) { false }
+        _ = self.node.machine.run(for: .milliseconds(2100)) { false }
     }
 
     private func create(_ name: String, replicas: [NodeID] = [1]) throws {
