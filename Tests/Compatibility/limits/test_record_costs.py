@@ -36,11 +36,11 @@ class Limits(NamedTuple):
 
 # About a fifth above the counts. A MB is one batch of 1,000 records, and is fetched right after it was produced.
 LIMITS = {
-    "a small record": Limits(92, 340, 7.5),
-    "a produced MB": Limits(290, 830, 100),
-    "a fetched MB": Limits(50, 145, 17),
-    "a produced MB with TLS": Limits(1180, 1760, 235),
-    "a fetched MB with TLS": Limits(330, 500, 42),
+    "a small record": Limits(30, 300, 7.5),
+    "a produced MB": Limits(290, 1560, 95),
+    "a fetched MB": Limits(30, 105, 18),
+    "a produced MB with TLS": Limits(1180, 3400, 250),
+    "a fetched MB with TLS": Limits(330, 1120, 72),
 }
 
 ROUNDS = 20

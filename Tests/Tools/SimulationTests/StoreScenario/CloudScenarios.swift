@@ -466,7 +466,8 @@ struct CloudScenarios {
         "A damaged local log is rebuilt from the store, and its log directory stays in use", arguments: [Int32(1), 2],
         [false, true])
     func damagedCache(brokerCount: Int32, isAcknowledged: Bool) throws {
-        let cluster = ClusterShape.brokers(brokerCount).withObjectStore.with("apus.cloud.linger.ms", "200")
+        // The linger outlasts the copy of the batch in the log's memory.
+        let cluster = ClusterShape.brokers(brokerCount).withObjectStore.with("apus.cloud.linger.ms", "2500")
         try Scenario.run(cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud.merging(["segment.bytes": "1048576"]) { $1 })
             try s.write(2, to: events)
