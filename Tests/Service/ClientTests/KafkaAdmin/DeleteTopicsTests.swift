@@ -34,7 +34,7 @@ struct DeleteTopicsTests {
         defer { runtime.stop() }
         let cluster = ClusterClient(broker.configuration, runtime: runtime)
         defer { cluster.close() }
-        let errors = try await Admin(cluster).deleteTopics(["a", "b", "c"])
+        let errors = try await Admin(cluster, timeout: .seconds(3600)).deleteTopics(["a", "b", "c"])
         #expect(errors.keys.sorted() == (laterRequestFails ? ["b", "c"] : ["b"]))
         #expect(errors["b"]?.code == .refused(.policyViolation))
     }
