@@ -24,15 +24,15 @@ def requests(broker: Broker, api: str) -> float:
     return float(sum(broker.node.metric_values(f'apus_requests_total{{api="{api}",listener="PLAINTEXT"}}')))
 
 
-def test_describing_groups_takes_a_fetch_for_each_lag_and_each_log_of_offsets(broker: Broker) -> None:
+def test_describing_groups_takes_a_fetch_only_for_each_log_of_offsets(broker: Broker) -> None:
     broker.shell.run("topics create -t orders --partitions 1")
     broker.shell.run("produce -t orders", input="a\nb\nc\n")
     for index in range(COUNT):
         broker.commit(f"g{index}", TopicPartition("orders", 0, 1))
     rows = [row for group in broker.shell.json("groups describe --all-groups") for row in group["partitions"]]
     assert [(row["lag"], row["lagSeconds"] is not None, row["unownedSince"] is not None) for row in rows] == [(2, True, True)] * COUNT
-    wait_until(lambda: requests(broker, "Fetch") >= COUNT + 2, 10, "the fetches are counted")
-    assert requests(broker, "Fetch") == COUNT + 2
+    wait_until(lambda: requests(broker, "Fetch") >= 2, 10, "the fetches are counted")
+    assert requests(broker, "Fetch") == 2
 
 
 @pytest.mark.parametrize("inspects", ["true", "false"])
