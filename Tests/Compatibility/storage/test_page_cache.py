@@ -61,7 +61,9 @@ def test_only_a_replica_with_a_consumer_fills_the_page_cache(on_disk: Cluster, u
     assert cached("unread") == [False, False, False]
     assert cached("read") == [True, False, False]
     assert is_intact("unread")
-    assert cached("unread") == [False, False, False], "a consumer of cold records reads past the cache"
+    assert cached("unread") == [False, False, False], "the first consumer of cold records reads past the cache"
+    assert is_intact("unread")
+    assert cached("unread") == [True, False, False], "the second one loads them for further consumers"
 
     for node in range(3):
         on_disk.kill(node)

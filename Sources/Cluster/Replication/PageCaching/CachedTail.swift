@@ -31,12 +31,20 @@ package struct CachedTail: Sendable {
     /// The longest lifetime of the readers since the last append.
     private var notedLifetime: Int64 = 0
     private var readUntil = Timestamp.none
+    /// The highest fetch offset of any consumer.
+    private var furthestRead = Offset.unknown
     private var older: Mark?
     private var newer: Mark?
 
     package init() {}
 
     package mutating func note(_ reader: Reader) { self.notedLifetime = max(self.notedLifetime, reader.rawValue) }
+
+    /// Notes a consumer's fetch, and returns whether a consumer has been further.
+    package mutating func isReadAgain(from offset: Offset) -> Bool {
+        self.furthestRead = max(self.furthestRead, offset)
+        return offset < self.furthestRead
+    }
 
     /// Whether the records that are appended at `offset` have readers, and so must go through the page cache.
     package mutating func appends(at offset: Offset, now: Timestamp) -> Bool {

@@ -86,7 +86,7 @@ final class DiskRead: Sendable {
         for index in parts.indices {
             parts[index].reply.convertRecords(within: self.share)
             parts[index].reply.locateRecords()
-            if Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) || parts[index].reply.records.isCold {
+            if Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) || parts[index].reply.isCold {
                 copyRecords(at: index, bytesMax: Self.copiedBytesMax, share: self.share)
             }
             parts[index].reply.findRecords()

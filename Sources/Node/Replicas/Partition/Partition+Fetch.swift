@@ -14,6 +14,8 @@ package struct FetchReply: Sendable {
     private var position: LogPosition?
     /// Nil unless the records may be in a file.
     fileprivate var check: RecordCheck?
+    /// Whether a consumer has been further in the log. Records with several readers belong in the page cache.
+    fileprivate var isReadAgain = false
     /// Whether the error stands for damage that is about to be repaired.
     package private(set) var awaitsRepair = false
     /// Set if the records are only in the object store. Unless `ColdReads` reads them, the reply is an error.
@@ -40,6 +42,12 @@ package struct FetchReply: Sendable {
     package init() {}
 
     package var byteCount: Int { self.records.count }
+
+    /// Whether the records are better read directly than through the page cache. Makes a file call.
+    package var isCold: Bool {
+        guard !self.isReadAgain, case .unchecked(let region) = self.records else { return false }
+        return region.isCold
+    }
 
     /// Leaves out the front of a first batch. Clients take it for a record that they can never fetch, and fail or skip it.
     fileprivate mutating func take(_ read: LogRead) {
@@ -92,7 +100,7 @@ package struct FetchReply: Sendable {
         case .file(let region), .unchecked(let region):
             guard !region.owner.isInMemory else { return }
             do throws(LogError) {
-                try self.takeIntactPart(of: try region.copied())
+                try self.takeIntactPart(of: try region.copied(isReadOnce: !self.isReadAgain))
             } catch {
                 self.fail(error)
             }
@@ -226,6 +234,7 @@ extension Partition {
                 lastStableOffset: state.lastStableOffset)
             let (offset, listsAborted) = (localOffset ?? fetch.fetchOffset, fetch.isolation == .lastStable)
             var reply = state.reply(to: decision, of: self, from: offset, budget: budget, listsAborted: listsAborted)
+            if reply.error == .noError { reply.isReadAgain = state.cache.isReadAgain(from: offset) }
             if reply.error == .offsetMovedToTieredStorage {
                 reply.cold = state.coldRead(from: offset, to: reply.endOffset, listsAborted: listsAborted)
                 reply.error = .kafkaStorageError

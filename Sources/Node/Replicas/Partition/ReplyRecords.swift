@@ -35,9 +35,6 @@ package enum ReplyRecords: Sendable {
         }
     }
 
-    /// Whether the records are better read directly than through the page cache. Makes a file call.
-    package var isCold: Bool { if case .unchecked(let region) = self { region.isCold } else { false } }
-
     /// Whether a loop cannot send the records without the help of another thread.
     package var needsDisk: Bool {
         switch self {

@@ -55,4 +55,12 @@ struct CachedTailTests {
         }
         #expect(freshCount > 0)
     }
+
+    @Test("records are read again only behind the furthest consumer")
+    func readAgain() {
+        var tail = CachedTail()
+        let offsets: [Offset] = [0, 0, 10, 0, 9, 10, 11]
+        let answers = offsets.map { tail.isReadAgain(from: $0) }
+        #expect(answers == [false, false, false, true, true, false, false])
+    }
 }

@@ -22,11 +22,13 @@ extension FileRegion {
     /// Smaller reads gain from the read-ahead of the system.
     private static let coldBytesMin = 256 << 10
 
-    /// A copy of the region in memory, which a cold region reaches directly. Blocks on the disk. Throws `storage` if the file ends before the region.
-    package func copied() throws(LogError) -> FileRegion {
+    /// A copy of the region in memory. Blocks on the disk. Throws `storage` if the file ends before the region.
+    ///
+    /// - Parameter isReadOnce: whether a cold region is read directly, and stays out of the page cache.
+    package func copied(isReadOnce: Bool = true) throws(LogError) -> FileRegion {
         guard let file = self.owner as? OpenFile else { preconditionFailure("the region does not belong to a file") }
         let copy = try LogError.storage { () throws(FileSystemError) in
-            try HeldFile(copying: file, at: Int(self.offset), count: self.count, sparesCache: self.isCold)
+            try HeldFile(copying: file, at: Int(self.offset), count: self.count, sparesCache: isReadOnce && self.isCold)
         }
         guard let copy else { throw LogError(.storage, "the log was truncated during a read") }
         return FileRegion(owner: copy, descriptor: -1, offset: self.offset, count: self.count)
