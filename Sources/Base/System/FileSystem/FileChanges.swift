@@ -110,7 +110,9 @@ public final class FileChanges: Sendable {
     /// on the disk. Does nothing if a change itself calls it.
     ///
     /// When this returns, the changes survive `kill -9`. Otherwise it throws the error of the first failed change.
-    public func settle(through number: Int? = nil) throws(FileSystemError) {
+    ///
+    /// - Parameter callBytesMax: the size at which a system call takes no further adjoining write.
+    public func settle(through number: Int? = nil, callBytesMax: Int = .max) throws(FileSystemError) {
         let (number, thread) = (number ?? self.count, UInt(pthread_self()))
         guard !self.hasPerformed(number), self.performer.load(ordering: .relaxed) != thread else { return }
         // To wait for the file calls of another thread stalls a loop too.
@@ -126,7 +128,7 @@ public final class FileChanges: Sendable {
             defer { scratch.changes.removeAll(keepingCapacity: scratch.changes.count <= Self.keptCountMax) }
             if let failure { throw failure }
             do throws(FileSystemError) {
-                try Self.perform(scratch.changes, gathered: &scratch.gathered)
+                try Self.perform(scratch.changes, callBytesMax: callBytesMax, gathered: &scratch.gathered)
             } catch {
                 self.queue.withLock { ($0.failure, $0.changes) = (error, []) }
                 throw error
@@ -135,7 +137,9 @@ public final class FileChanges: Sendable {
         }
     }
 
-    private static func perform(_ changes: [Change], gathered: inout GatheredBytes) throws(FileSystemError) {
+    private static func perform(
+        _ changes: [Change], callBytesMax: Int, gathered: inout GatheredBytes
+    ) throws(FileSystemError) {
         defer { withExtendedLifetime(changes) {} }
         var rest = changes[...]
         while let change = rest.popFirst() {
@@ -146,6 +150,7 @@ public final class FileChanges: Sendable {
                 gathered.removeAll()
                 gathered.append(bytes)
                 while case .write(let next, let other, start + gathered.count, isCached)? = rest.first, other === slot {
+                    guard gathered.count < callBytesMax else { break }
                     gathered.append(next)
                     rest.removeFirst()
                 }

@@ -131,11 +131,20 @@ package final class LogWriter: Sendable {
     /// The first log that finishes commits the journal for all. A partition reports its own failure.
     private func write(_ turns: [Queue.Turn], mayJournal: Bool) {
         let commits = turns.map { turn in
-            Result { () throws(LogError) in try turn.log.beginCommit(mayJournal: mayJournal) }
+            Result { () throws(LogError) in
+                try turn.log.beginCommit(mayJournal: mayJournal, callBytesMax: turn.callBytesMax)
+            }
         }
+        var isJournalCommitted = false
         for (turn, commit) in zip(turns, commits) {
             do throws(LogError) {
-                let (keptByteCount, checkpoint) = try turn.log.finish(commit.get(), now: self.clock.monotonic)
+                let commit = try commit.get()
+                let began = commit.usesJournal && !isJournalCommitted ? self.clock.monotonic : nil
+                let (keptByteCount, checkpoint) = try turn.log.finish(commit, now: self.clock.monotonic)
+                if let began {
+                    isJournalCommitted = true
+                    self.journalCommitted(for: turns, since: began)
+                }
                 if let checkpoint { self.pools.upkeep.enqueue { checkpoint.perform() } }
                 self.finished(turn, isWritten: true, keptByteCount: keptByteCount)
             } catch {
@@ -144,9 +153,16 @@ package final class LogWriter: Sendable {
         }
     }
 
+    private func journalCommitted(for turns: [Queue.Turn], since began: Instant) {
+        let now = self.clock.monotonic
+        let hasLightWriter = turns.contains { $0.byteCount > 0 && !$0.log.isInternal }
+        self.state.withLock { $0.queue.journalCommitted(in: now - began, hasLightWriter: hasLightWriter, now: now) }
+    }
+
     private func finished(_ turn: Queue.Turn, isWritten: Bool, keptByteCount: Int) {
+        let now = self.clock.monotonic
         let (resumed, mustRelease) = self.state.withLock { state in
-            state.queue.finished(turn)
+            state.queue.finished(turn, now: now)
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)
             state.keeping.written(turn.log, keeping: keptByteCount)
             let pings = exchange(&state.pings, with: [])

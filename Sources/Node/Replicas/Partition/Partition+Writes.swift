@@ -28,14 +28,15 @@ extension Partition {
     /// Begins to store the log as it is now. Blocks on the disk, and fails like `settle`.
     ///
     /// - Parameter mayJournal: whether small appends may wait for the journal in `finish`, instead of being flushed now.
-    package func beginCommit(mayJournal: Bool) throws(LogError) -> LogCommit {
+    /// - Parameter callBytesMax: see `FileChanges.settle`.
+    package func beginCommit(mayJournal: Bool, callBytesMax: Int = .max) throws(LogError) -> LogCommit {
         let commit = try self.withState { state throws(LogError) in
             // The commit takes all changes along, including its own.
             defer { state.announced = AnnouncedWrites(state.log) }
             return try state.log.prepareCommit(journalingAs: mayJournal ? self.id.topicID : nil)
         }
         guard let commit else { throw LogError(.unavailable, "the log is closed or has failed") }
-        try self.failing { () throws(FileSystemError) in try commit.write() }
+        try self.failing { () throws(FileSystemError) in try commit.write(callBytesMax: callBytesMax) }
         return commit
     }
 

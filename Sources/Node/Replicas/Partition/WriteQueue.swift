@@ -12,7 +12,7 @@ enum WriteLane: Comparable {
 
 /// The logs of one disk that have queued changes, and the workers that write them.
 ///
-/// A log has one worker at a time, and the logs take turns.
+/// A log has one worker at a time, and the logs take turns. Large writes begin when the `WritePacer` has room.
 ///
 /// States of a log: absent -> waiting (`add`) -> being written (`next`, `nextRound`) -> absent, or waiting again (`finished`).
 ///
@@ -23,6 +23,8 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     struct Turn: Sendable {
         let log: Log
         fileprivate(set) var byteCount = 0
+        /// The most bytes that the worker may write with one call.
+        fileprivate(set) var callBytesMax = Int.max
         fileprivate var lane = WriteLane.shared
         fileprivate(set) var waiters = SmallArray<Waiter>()
 
@@ -47,6 +49,7 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     private var large: ArraySlice<Log> = []
     private var round: [Log] = []
     private var beingWritten: Set<Log> = []
+    private var pacer = WritePacer()
     /// Whether a worker was asked for and has not begun.
     private var isWorkerComing = false
     /// Whether a worker was asked for, and has not found the rounds at their end.
@@ -59,6 +62,8 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     /// Whether no log waits or is being written.
     var isIdle: Bool { self.turns.isEmpty && self.beingWritten.isEmpty }
 
+    private var mayBeginLarge: Bool { !self.large.isEmpty && self.pacer.hasRoom }
+
     mutating func add(_ log: Log, byteCount: Int, lane: WriteLane = .shared, waiter: Waiter?) {
         precondition(byteCount >= 0)
         let countBefore = self.turns.count
@@ -69,7 +74,7 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
 
     /// Whether to start a worker, which calls `workerBegan` and then `next` until it returns nil.
     mutating func needsWorker() -> Bool {
-        guard !self.isWorkerComing, !self.small.isEmpty || !self.large.isEmpty else { return false }
+        guard !self.isWorkerComing, !self.small.isEmpty || self.mayBeginLarge else { return false }
         self.isWorkerComing = true
         return true
     }
@@ -81,13 +86,16 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
 
     /// The next log for a worker, and whether to start another worker for the rest. Small and large writes alternate.
     mutating func next() -> (turn: Turn, needsWorker: Bool)? {
-        self.wasLarge = self.small.isEmpty || !self.wasLarge && !self.large.isEmpty
+        self.wasLarge = self.mayBeginLarge && (self.small.isEmpty || !self.wasLarge)
         guard let log = self.wasLarge ? self.large.popFirst() : self.small.popFirst() else {
             // A slice keeps the elements that were removed from it.
-            (self.small, self.large) = ([], [])
+            self.small = []
+            if self.large.isEmpty { self.large = [] }
             return nil
         }
-        let turn = self.take(log)
+        var turn = self.take(log)
+        turn.callBytesMax = self.pacer.bytesMax
+        if turn.lane == .own { self.pacer.began(byteCount: turn.byteCount) }
         return (turn, turn.lane != .shared && self.needsWorker())
     }
 
@@ -108,7 +116,7 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
         for log in self.round where byteCount < Self.roundBytesMax {
             count += 1
             guard self.turns[log]?.lane == .journal else {
-                self.large.append(log)
+                self.enqueue(log, in: .own)
                 continue
             }
             turns.append(self.take(log))
@@ -121,10 +129,16 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
 
     mutating func pauseRounds() { self.hasRoundWorker = false }
 
+    /// A round has waited so long for the journal. Large writes may have room afterwards.
+    mutating func journalCommitted(in time: Interval, hasLightWriter: Bool, now: Instant) {
+        self.pacer.journalCommitted(in: time, hasLightWriter: hasLightWriter, now: now)
+    }
+
     /// The worker has written the log, or has failed to.
-    mutating func finished(_ turn: Turn) {
+    mutating func finished(_ turn: Turn, now: Instant) {
         guard self.beingWritten.remove(turn.log) != nil else { preconditionFailure("the log was not being written") }
         self.byteCount -= turn.byteCount
+        if turn.lane == .own { self.pacer.ended(byteCount: turn.byteCount, now: now) }
         if let next = self.turns[turn.log] { self.enqueue(next.log, in: next.lane) }
     }
 
@@ -148,7 +162,10 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
         switch lane {
         case .shared: self.small.append(log)
         case .journal: self.round.append(log)
-        case .own: self.large.append(log)
+        case .own:
+            // A light writer needs a flush of its own after a roll, for example, which must not wait for room.
+            let passes = self.pacer.isPaced && self.turns[log]?.byteCount ?? 0 <= Self.smallBytesMax
+            if passes { self.small.append(log) } else { self.large.append(log) }
         }
     }
 }

@@ -44,6 +44,17 @@ struct FileChangesTests {
         #expect(self.fileSystem.content(of: "/b") == [4, 0, 3])
     }
 
+    @Test("a call takes no further write once it has reached its limit")
+    func callLimit() throws {
+        let slot = self.slot("/a")
+        _ = try slot.create()
+        let before = self.fileSystem.operationCount
+        for index in 0..<5 { try self.changes.write([ByteSlice([UInt8(index)])], to: slot, at: index) }
+        try self.changes.settle(callBytesMax: 2)
+        #expect(self.fileSystem.operationCount - before == 3)
+        #expect(self.fileSystem.content(of: "/a") == [0, 1, 2, 3, 4])
+    }
+
     @Test("writes bypass the page cache only if all of them may, and are large together")
     func bypass() throws {
         func isCached(_ writes: [Bool]) throws -> Bool {

@@ -20,7 +20,7 @@ import Testing
         self.queue.add("a", byteCount: 5, waiter: 2)
         #expect(self.queue.needsWorker() == false)
         #expect(self.queue.next()?.turn.log == nil)
-        self.queue.finished(first)
+        self.queue.finished(first, now: Instant(nanoseconds: 0))
         #expect(self.queue.byteCount == 5)
         #expect(try self.next().turn.waiters == [2])
     }
@@ -48,12 +48,26 @@ import Testing
         let first = self.queue.nextRound()
         #expect(first.map(\.log) == (0..<16).map { "\($0)" })
         self.queue.add("0", byteCount: 1, lane: .journal, waiter: nil)
-        for turn in first { self.queue.finished(turn) }
+        for turn in first { self.queue.finished(turn, now: Instant(nanoseconds: 0)) }
         #expect(self.queue.needsRoundWorker() == false)
         #expect(self.queue.nextRound().map(\.log) == ["16", "17", "18", "19", "0"])
         #expect(self.queue.nextRound().isEmpty)
         self.queue.add("1", byteCount: 1, lane: .journal, waiter: nil)
         #expect(self.queue.needsRoundWorker() == true)
+    }
+
+    @Test("Beside a light writer, a large write waits for room, and a small flush passes it")
+    mutating func pacing() throws {
+        let now = Instant(nanoseconds: 0)
+        self.queue.journalCommitted(in: .milliseconds(1), hasLightWriter: true, now: now)
+        for log in ["A", "B"] { self.queue.add(log, byteCount: 1 << 20, lane: .own, waiter: nil) }
+        let first = try self.next()
+        #expect(first.turn.log == "A" && first.turn.callBytesMax == 640 << 10 && !first.needsWorker)
+        #expect(self.queue.next()?.turn.log == nil)
+        self.queue.add("rolled", byteCount: 100, lane: .own, waiter: nil)
+        #expect(try self.next().turn.log == "rolled")
+        self.queue.finished(first.turn, now: now)
+        #expect(try self.next().turn.log == "B")
     }
 
     @Test("A log that comes to need its own flush leaves the round, which does not wait for it")

@@ -22,8 +22,8 @@ package struct LogCommit: Sendable {
     package var usesJournal: Bool { self.entry != nil }
 
     /// Performs the log's changes, and adds its appends to the next commit of the journal. Blocks on the disk.
-    package func write() throws(FileSystemError) {
-        try self.changes.settle(through: self.changeCount)
+    package func write(callBytesMax: Int = .max) throws(FileSystemError) {
+        try self.changes.settle(through: self.changeCount, callBytesMax: callBytesMax)
         if let entry = self.entry { try entry.journal.stage(entry.pieces, at: entry.position, of: entry.segment) }
     }
 
