@@ -30,7 +30,7 @@ final class FileMerge: @unchecked Sendable {
         self.job = job
         self.merge = merge
         self.buffer = try RowBuffer(fields: merge.columns.fields)
-        self.output = OutputFiles(table: job.table.id.uuid, generation: merge.generation, seed: job.seed)
+        self.output = OutputFiles(of: job, generation: merge.generation)
         self.left = ArraySlice(merge.files.filter { $0.key.kind == .rows })
     }
 

@@ -17,6 +17,7 @@ final class OutputFiles {
 
     private let table: KafkaUUID
     let generation: Int64
+    private let isUpgraded: Bool
     private var random: SeededRandom
     private var open: [(partition: TablePartition, key: TableKey, writer: ParquetWriter)] = []
     private var finished: [Finished] = []
@@ -28,10 +29,15 @@ final class OutputFiles {
     /// Each row of a delete file repeats the path of the data file until it is compressed.
     private static let deletesPerGroup = 32_768
 
-    init(table: KafkaUUID, generation: Int64, seed: UInt64) {
+    init(table: KafkaUUID, generation: Int64, isUpgraded: Bool = true, seed: UInt64) {
         self.table = table
+        self.isUpgraded = isUpgraded
         self.generation = generation
         self.random = SeededRandom(seed: seed)
+    }
+
+    convenience init(of job: TableJob, generation: Int64) {
+        self.init(table: job.table.id.uuid, generation: generation, isUpgraded: job.table.isUpgraded, seed: job.seed)
     }
 
     /// The number of files since the last `take`.
@@ -54,7 +60,7 @@ final class OutputFiles {
             return place
         }
         if found != nil || self.open.count >= Self.openCountMax { self.close() }
-        let (key, writer) = (self.newKey(.rows), ParquetWriter(fields: buffer.fields))
+        let (key, writer) = (self.newKey(.rows), ParquetWriter(fields: buffer.fields, isUpgraded: self.isUpgraded))
         try writer.write(buffer, rows: rows)
         self.open.append((partition, key, writer))
         return Place(file: key, row: 0)

@@ -59,7 +59,7 @@ final class RoundDriver: @unchecked Sendable {
         schemas.seesTopic = { services.access.isVisible(table.name, to: $0) }
         if !table.hasRegistry { schemas.isCurrent = true }
         schemas.awaitsCopies = table.hasRegistry && plan.isMirror && !plan.round.hasWaited
-        let output = OutputFiles(table: table.id.uuid, generation: state.generation, seed: job.seed)
+        let output = OutputFiles(of: job, generation: state.generation)
         let translator = try Self.translator(state.columns, table, schemas)
         self.rows = RoundRows(
             plan.cursors, translator: translator, spec: state.spec,

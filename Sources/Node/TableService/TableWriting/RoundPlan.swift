@@ -66,7 +66,7 @@ struct RoundPlan: Sendable {
         log.stableEnd = source.stableOffset
         let lastEpoch: LeaderEpoch? = source.epochs.epoch(of: source.highWatermark - 1)
         log.highWatermark = TablePosition(offset: source.highWatermark, epoch: lastEpoch ?? .unknown)
-        log.allowsCuts = job.table.allowsCuts
+        log.allowsCuts = job.table.isUpgraded
         log.isKeyed = job.table.config.isKeyed
         return log
     }

@@ -35,7 +35,7 @@ final class RowRemoval: @unchecked Sendable {
         self.job = job
         self.state = state
         self.cuts = Dictionary(uniqueKeysWithValues: cuts.map { ($0.partition, $0) })
-        self.output = OutputFiles(table: job.table.id.uuid, generation: state.generation, seed: job.seed)
+        self.output = OutputFiles(of: job, generation: state.generation)
         self.proposal = TableProposal(generation: state.generation, ranges: ranges)
         self.left = state.files.filter { (file: TableFile) -> Bool in
             file.key.kind == .rows && cuts.contains { $0.mayConcern(file) }

@@ -50,8 +50,8 @@ final class TableJob: Sendable {
         /// `QuorumLineage.plans`. Empty for a cloud topic, because all recoveries continue its log in the store.
         let plans: [String]
         let isCloud: Bool
-        /// See `PartitionCursor.Log.allowsCuts`.
-        let allowsCuts: Bool
+        /// Whether no node runs release 0.4.0.
+        let isUpgraded: Bool
 
         var ids: [TopicIDPartition] { self.partitions.map { TopicIDPartition(topicID: self.id, partition: $0) } }
     }

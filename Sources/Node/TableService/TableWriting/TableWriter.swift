@@ -84,7 +84,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
     private func follow(_ names: [String], in image: MetadataImage) {
         let localID = self.services.tier.services.configuration.nodeID
         let hasRegistry = self.services.registry.isEnabled || image.topic(named: InternalTopic.schemas) != nil
-        let allowsCuts = image.isUpgraded
+        let isUpgraded = image.isUpgraded
         var led: [TopicID: TableJob.Table] = [:]
         for name in names {
             guard let topic = image.topic(named: name) else { continue }
@@ -94,7 +94,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
                 id: topic.id, name: name, config: image.tableConfig(ofTopic: name), partitions: partitions,
                 hasRegistry: hasRegistry, partitionCount: topic.partitions.count,
                 plans: image.isCloudTopic(name) ? [] : image.quorumLineage.plans, isCloud: image.isCloudTopic(name),
-                allowsCuts: allowsCuts)
+                isUpgraded: isUpgraded)
         }
         guard led != self.led else { return }
         for topic in Set(led.keys).union(self.led.keys).sorted() where led[topic] != self.led[topic] {

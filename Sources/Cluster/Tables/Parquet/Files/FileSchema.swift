@@ -7,17 +7,19 @@ enum FileSchema {
         .string, .long, .int, .binary, .double, .timestamptz, .boolean, .float, .date, .time, .timestamp,
     ]
 
-    static func elements(of fields: [ColumnField]) -> [Thrift] {
+    /// - Parameter isUpgraded: whether local times have a converted type, as LogicalTypes.md requires. Release 0.4.0
+    ///   neither writes nor reads it.
+    static func elements(of fields: [ColumnField], isUpgraded: Bool) -> [Thrift] {
         var elements: [Thrift] = [.fields([4: .text("table"), 5: .i32(fields.count)])]
-        for field in fields { Self.append(field, to: &elements) }
+        for field in fields { Self.append(field, isUpgraded: isUpgraded, to: &elements) }
         return elements
     }
 
-    /// The inverse of `elements(of:)`. Throws `damaged` for all other schemas.
+    /// The inverse of `elements(of:isUpgraded:)`. Throws `damaged` for all other schemas.
     static func fields(of elements: [Thrift]) throws(ParquetError) -> [ColumnField] {
         var rest = elements[...]
         guard let root = rest.popFirst(), let fields = Self.children(of: root, from: &rest, depth: 1),
-            Self.elements(of: fields) == elements
+            [true, false].contains(where: { Self.elements(of: fields, isUpgraded: $0) == elements })
         else { throw ParquetError.damage(in: "its schema") }
         do throws(ParquetError) {
             try ColumnField.validate(fields)
@@ -36,16 +38,17 @@ enum FileSchema {
         }
     }
 
-    private static func append(_ field: ColumnField, to elements: inout [Thrift]) {
-        elements.append(Self.element(of: field))
+    private static func append(_ field: ColumnField, isUpgraded: Bool, to elements: inout [Thrift]) {
+        elements.append(Self.element(of: field, isUpgraded: isUpgraded))
         if let name = Self.repeatedName(of: field.type) {
             elements.append(.fields([3: .i32(2), 4: name, 5: .i32(field.type.children.count)]))
         }
-        for child in field.type.children { Self.append(child, to: &elements) }
+        for child in field.type.children { Self.append(child, isUpgraded: isUpgraded, to: &elements) }
     }
 
-    private static func element(of field: ColumnField) -> Thrift {
+    private static func element(of field: ColumnField, isUpgraded: Bool) -> Thrift {
         var fields = Self.annotations(of: field.type)
+        if !isUpgraded, field.type == .time || field.type == .timestamp { fields[6] = nil }
         let layout = field.type.layout
         if layout.physical != .group { fields[1] = Thrift.i32(layout.physical.rawValue) }
         if layout.physical == .fixed { fields[2] = Thrift.i32(layout.width) }
@@ -62,8 +65,8 @@ enum FileSchema {
         case .boolean, .int, .long, .float, .double, .binary, .fixed: return [:]
         case .string: return [6: .i32(0), 10: .choice(1)]
         case .date: return [6: .i32(6), 10: .choice(6)]
-        case .time: return [10: .choice(7, microseconds(isUTC: false))]
-        case .timestamp: return [10: .choice(8, microseconds(isUTC: false))]
+        case .time: return [6: .i32(8), 10: .choice(7, microseconds(isUTC: false))]
+        case .timestamp: return [6: .i32(10), 10: .choice(8, microseconds(isUTC: false))]
         case .timestamptz: return [6: .i32(10), 10: .choice(8, microseconds(isUTC: true))]
         case .decimal(let precision, let scale):
             let logical = Thrift.choice(5, [1: .i32(scale), 2: .i32(precision)])
@@ -105,7 +108,7 @@ enum FileSchema {
             let field = ColumnField(
                 id: Int32(id), name: String(decoding: name, as: UTF8.self), type: candidate,
                 isRequired: element[3]?.integer == 0)
-            if Self.element(of: field) == element { return field }
+            if Self.element(of: field, isUpgraded: element[6] != nil) == element { return field }
         }
         return nil
     }

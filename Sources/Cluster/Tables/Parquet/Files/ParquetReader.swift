@@ -56,7 +56,7 @@ package struct ParquetReader: Sendable {
         }
         guard position == start, footer[3]?.integer == rowCount else { throw damage }
         self.fields = try FileSchema.fields(of: schema)
-        guard footer[5] == ParquetFile.checksumEntry(of: self.fields) else { throw damage }
+        guard footer[5] == ParquetFile.checksumEntry(of: schema) else { throw damage }
         self.rowCount = rowCount
         self.groups = groups
     }

@@ -23,8 +23,8 @@ package struct ParquetFile: Sendable {
     }
 
     /// The footer's `key_value_metadata`. A damaged schema can still fit the pages, and would then give other rows.
-    static func checksumEntry(of fields: [ColumnField]) -> Thrift {
-        let schema = Thrift.fields([2: .list(FileSchema.elements(of: fields))]).encoded
+    static func checksumEntry(of elements: [Thrift]) -> Thrift {
+        let schema = Thrift.fields([2: .list(elements)]).encoded
         let checksum = schema.withUnsafeBytes { CRC32.checksum(of: $0) }
         return .list([.fields([1: .text("apus.schema.checksum"), 2: .text(String(checksum))])])
     }
@@ -35,6 +35,7 @@ package final class ParquetWriter {
     /// The number of rows so far.
     package private(set) var rowCount = 0
     private let fields: [ColumnField]
+    private let isUpgraded: Bool
     private var pieces: [ByteSlice] = [ParquetFile.magic]
     /// The size of `pieces`.
     private var position = ParquetFile.magic.count
@@ -77,9 +78,10 @@ package final class ParquetWriter {
         }
     }
 
-    /// The fields must be valid for a `RowBuffer`.
-    package init(fields: [ColumnField]) {
+    /// The fields must be valid for a `RowBuffer`. Unless `isUpgraded`, release 0.4.0 can read the file.
+    package init(fields: [ColumnField], isUpgraded: Bool = true) {
         self.fields = fields
+        self.isUpgraded = isUpgraded
     }
 
     /// The size that the file has if it ends after the last row group, rounded up by a few bytes.
@@ -135,13 +137,13 @@ package final class ParquetWriter {
     }
 
     private var footer: ByteSlice {
-        let schema = FileSchema.elements(of: self.fields)
+        let schema = FileSchema.elements(of: self.fields, isUpgraded: self.isUpgraded)
         // Readers ignore the bounds of a column unless it has the order of its type.
         let orders: [Thrift] = schema.filter { $0[1] != nil }.map { _ in Thrift.choice(1) }
         // FileMetaData: 1 version, 2 schema, 3 num_rows, 4 row_groups, 5 key_value_metadata, 6 created_by, 7 column_orders.
         return Thrift.fields([
             1: .i32(1), 2: .list(schema), 3: .i64(self.rowCount), 4: .list(self.groups),
-            5: ParquetFile.checksumEntry(of: self.fields), 6: .text("apus-parquet version 1.0.0"), 7: .list(orders),
+            5: ParquetFile.checksumEntry(of: schema), 6: .text("apus-parquet version 1.0.0"), 7: .list(orders),
         ]).encoded
     }
 
