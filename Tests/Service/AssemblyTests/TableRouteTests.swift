@@ -76,6 +76,7 @@ struct TableRouteTests {
                 bob: GET tables -> 200 data.name=[topics.acme_t]
                 bob: GET \(Self.tables) -> 200 identifiers.name=[acme_t]
                 bob: HEAD \(Self.tables)/acme_t -> 204
+                bob: HEAD \(Self.tables)/Acme_T -> 204
                 bob: GET \(Self.tables)/acme_t -> 403
                 bob: GET \(Self.tables)/other -> 404 error.type=NoSuchTableException
                 """)

@@ -154,8 +154,10 @@ package struct IcebergCatalog: Sendable {
     /// A hidden table looks like a missing one. The name of a missing one does not tell which topic's ACLs would apply.
     private func entry(named name: String, for caller: Caller) throws(CatalogError) -> Entry {
         let entries = try self.entries()
-        guard let entry = entries.first(where: { $0.name == name }), caller.allows(.describe, on: .topic, entry.topic)
-        else {
+        // Trino asks for names in small letters. Only a table that is off can differ from another in case alone.
+        let alike: [Entry] = entries.filter { $0.name.lowercased() == name.lowercased() }
+        let found: Entry? = alike.count == 1 ? alike[0] : alike.first { $0.name == name }
+        guard let entry = found, caller.allows(.describe, on: .topic, entry.topic) else {
             throw CatalogError(
                 404, type: "NoSuchTableException",
                 "Table '\(name.excerpt)' does not exist, or \(caller.principal) may not describe its topic. "
