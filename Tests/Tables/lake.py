@@ -126,8 +126,12 @@ class Lake:
 
 
 def values(rows):
-    """The rows without the columns that every table has."""
-    return [dict(list(row.items())[8:]) for row in rows]
+    """The rows with only the columns of their values."""
+    return [{name: value for name, value in row.items() if not name.startswith("_kafka_")} for row in rows]
+
+
+def value_fields(table):
+    return [field for field in table.schema().fields if not field.name.startswith("_kafka_")]
 
 
 def column(rows, name):

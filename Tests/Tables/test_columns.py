@@ -6,7 +6,7 @@ import uuid
 from decimal import Decimal
 
 import pytest
-from lake import EPOCH, column, values
+from lake import EPOCH, column, value_fields, values
 from readers import comparable
 from registries import avro, framed, json_schema
 from topics import set_config
@@ -30,7 +30,7 @@ def test_logical_types_become_the_types_of_iceberg(lake):
     schema, types, record = ({name: field[index] for name, field in fields.items()} for index in range(3))
     lake.write(topic, [lake.avro(topic, avro("Order", **schema))(record)])
     assert values(lake.rows(topic)) == values(lake.readers.polars(topic)) == [record]
-    assert {field.name: str(field.field_type) for field in lake.readers.table(topic).schema().fields[8:]} == types
+    assert {field.name: str(field.field_type) for field in value_fields(lake.readers.table(topic))} == types
     for condition in "small < 0.00", "medium > 1.00", "large < 0.00", "born = '1969-12-31'":
         assert values(lake.readers.rows(topic, condition)) == [record], condition
 

@@ -14,7 +14,7 @@ import json_schema_cases
 import protobuf_cases
 import pytest
 from google.protobuf import json_format
-from lake import EPOCH, column, values
+from lake import EPOCH, column, value_fields, values
 from pyiceberg.types import ListType, MapType, StringType, StructType
 from readers import comparable
 from registries import framed, json_schema, protobuf
@@ -169,5 +169,5 @@ def test_json_schema(lake, random):
     schema_id = lake.register(topic, json_schema(document))
     rows = translated(lake, topic, [framed(schema_id, json.dumps(value).encode()) for value in data])
     assert set(document["properties"]) <= set(rows[0])
-    kind = StructType(*lake.readers.table(topic).schema().fields[8:])
+    kind = StructType(*value_fields(lake.readers.table(topic)))
     assert rows == [json_cell(kind, value) for value in data]

@@ -28,14 +28,20 @@ package enum InternetTime {
     /// Also reads the other zones of ISO 8601, `+02` and `+0200`, and a time without a zone as UTC. Nil for a time before
     /// 1970, because negative timestamps have other meanings in Kafka's protocol.
     package static func timestamp(ofISO8601 text: String) -> Timestamp? {
-        var bytes = Array(text.trimmed.utf8)
-        let sign = bytes.dropFirst("2026-05-01T".count).firstIndex { "+-".utf8.contains($0) }
-        switch sign.map({ bytes.count - $0 }) {
+        let bytes = Self.withFullZone(Array(text.trimmed.utf8))
+        let milliseconds: Int64? = self.milliseconds(of: bytes) ?? self.milliseconds(of: bytes + Array("Z".utf8))
+        return milliseconds.flatMap { $0 >= 0 ? Timestamp($0) : nil }
+    }
+
+    /// Writes the zone `+02` or `+0200` of a date and time as `+02:00`. Other text stays as it is.
+    package static func withFullZone(_ text: [UInt8]) -> [UInt8] {
+        var bytes = text
+        let sign = text.dropFirst("2026-05-01T".count).firstIndex { "+-".utf8.contains($0) }
+        switch sign.map({ text.count - $0 }) {
         case "+02".count: bytes += ":00".utf8
         case "+0200".count: bytes.insert(UInt8(ascii: ":"), at: bytes.count - 2)
-        case nil where bytes.last.map({ $0 | 0x20 }) != UInt8(ascii: "z"): bytes += "Z".utf8
         default: break
         }
-        return self.milliseconds(of: bytes).flatMap { $0 >= 0 ? Timestamp($0) : nil }
+        return bytes
     }
 }

@@ -199,6 +199,10 @@ import Wire
         let isKept = index.hashes(of: older.file.key, in: partition) != nil
         #expect(found == [1, 3])
         #expect(isKept == (indexBytes > 0))
+        index.keep([older.file.key], of: partition, schemaIDs: nil)
+        #expect((index.hashes(of: older.file.key, in: partition) != nil) == isKept)
+        index.keep([older.file.key], of: partition, schemaIDs: [1])
+        #expect(index.hashes(of: older.file.key, in: partition) == nil)
 
         try output.delete(RowDeletion.union([0, 1], found), of: older.file, at: .directory)
         let deleted = try OutputFiles.deletedRows(in: output.take()[0].bytes, of: older.file)

@@ -58,6 +58,23 @@ import Testing
         #expect(isPending && schemas.awaitsLatest)
     }
 
+    @Test("a key has only the schemas of its topic", arguments: ["orders-key", "orders-value", "shop.Order"])
+    func keys(subject: String) throws {
+        var registry = Registry()
+        let stored = StoredSchema(format: .avro, text: #""int""#)
+        var registration = Registration(stored, under: Subject(subject), checkedAgainst: registry)
+        registration.reservedID = 1
+        let change = try registry.register(registration)
+        for record in change.records { registry.apply(record, at: registry.endOffset) }
+        let schemas = TopicSchemas(
+            topic: "orders", usesLatest: false, registry: registry, catalog: SchemaCatalog(), isWriter: { _ in true })
+        schemas.isOpenToWriters = { _ in true }
+        schemas.isCurrent = true
+        let isFound: Bool = if case .schema = schemas.findKey(.id(1)) { true } else { false }
+        #expect(isFound == (subject == "orders-key"))
+        #expect(schemas.keyIDs == (isFound ? [1] : []))
+    }
+
     @Test("the subject of a record's name counts if all writers may read it") func recordNames() throws {
         #expect(try self.verdicts("shop.Order") == "schema bytes bytes")
         #expect(try self.verdicts("staff.Salary", owner: "writer") == "refused bytes bytes")

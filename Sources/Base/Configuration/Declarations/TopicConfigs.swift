@@ -49,7 +49,7 @@ enum TopicConfigs {
             "The partitioning of an append table: columns and Iceberg's transforms, separated by commas, or none."),
         TopicConfig(
             "apus.table.placeholder", .string, "__debezium_unavailable_value", importance: .low,
-            "Debezium's unavailable.value.placeholder. A table with upserts stores null and an error in its place."),
+            "Debezium's unavailable.value.placeholder. A table with upserts keeps the former value in its place."),
         TopicConfig(
             "apus.table.retention.ms", .long, "-1", valid: .atLeast(-1),
             "How long an append table keeps rows; -1 means forever. Only whole files are dropped."),

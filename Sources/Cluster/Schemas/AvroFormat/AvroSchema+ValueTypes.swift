@@ -23,6 +23,10 @@ extension AvroSchema {
         var result = ValueType(self.kind(of: type))
         result.size = type.kind == .fixed ? type.size : nil
         result.symbols = type.symbols
+        if type.logical == .variableScaleDecimal { result.refinedKind = .plainNumeric }
+        if type.kind == .string, type.logicalName == LogicalType.zonedTimestampName {
+            result.refinedKind = .instant(.microseconds)
+        }
         for field in type.fields {
             var member = ValueType.Member(field.name, type: field.type)
             member.aliases = field.aliases.map(\.text)

@@ -7,14 +7,21 @@ import Wire
 package struct ConnectEnvelope: Sendable {
     /// The bytes before the value of the payload.
     private let head: ByteSlice
-    /// Describes where the whole record has a `LogicalType`.
+    /// Describes the whole record.
     private let schema: JSONSchema
+    /// The JSON Schema of the payload.
+    private let payloadText: String
 
     /// The last byte belongs to the schema.
     private static let opening = Array(#"{"schema":{"#.utf8)
     private static let separator = Array(#","payload":"#.utf8)
     /// The schema is parsed into a tree. Debezium needs about this size for a table of 1,000 columns.
     private static let schemaBytesMax = 256 << 10
+    private static let jsonTypes: [String: String] = [
+        "int8": "integer", "int16": "integer", "int32": "integer", "int64": "integer", "float": "number",
+        "double": "number", "boolean": "boolean", "string": "string", "bytes": "string", "array": "array",
+        "struct": "object",
+    ]
 
     /// Nil if the record has another layout, or if its schema is malformed or too large.
     package init?(of record: ByteSlice) {
@@ -28,8 +35,9 @@ package struct ConnectEnvelope: Sendable {
             guard record.withUnsafeBytes({ $0.starts(with: head) }) else { return nil }
             let connect = try ExactJSON(text, else: .invalidSchema)
             guard connect["type"]?.string != nil else { return nil }
-            let payload = Self.translated(connect) ?? .object([])
-            self.schema = try JSONSchema(#"{"properties":{"payload":\#(payload.compact)}}"#, imports: [], isNew: false)
+            let payload = Self.translated(connect).compact
+            self.schema = try JSONSchema(#"{"properties":{"payload":\#(payload)}}"#, imports: [], isNew: false)
+            self.payloadText = payload
             self.head = ByteSlice(head)
         } catch {
             return nil
@@ -56,6 +64,21 @@ package struct ConnectEnvelope: Sendable {
         record.count >= self.head.count && record[0..<self.head.count] == self.head
     }
 
+    /// Parses the schema of the payload.
+    package func payloadSchema() throws(SchemaError) -> JSONSchema {
+        try JSONSchema(self.payloadText, imports: [], isNew: false)
+    }
+
+    /// What a record with this schema has before its last brace. It may not be JSON.
+    package func payload(of record: ByteSlice) throws(SchemaError) -> ByteSlice {
+        let end: Int? = record.withUnsafeBytes { (bytes: UnsafeRawBufferPointer) -> Int? in
+            guard let last = bytes.lastIndex(where: { !$0.isJSONSpace }) else { return nil }
+            return bytes[last] == UInt8(ascii: "}") ? last : nil
+        }
+        guard let end else { throw SchemaError(.invalidData, "the JSON ends within its payload") }
+        return record[self.head.count..<end]
+    }
+
     /// Whether a record with this schema fulfils a condition.
     ///
     /// - Throws: if the record is not JSON, or exceeds `SchemaLimits`.
@@ -73,22 +96,25 @@ package struct ConnectEnvelope: Sendable {
         return writer.bytes
     }
 
-    /// A JSON Schema with only the logical types of a Connect schema; nil if the Connect schema has none.
-    private static func translated(_ connect: ExactJSON) -> ExactJSON? {
-        let titled = ExactJSON.object([
-            ExactJSON.Member("title", connect["name"] ?? .null),
-            ExactJSON.Member("connect.parameters", connect["parameters"] ?? .null),
-        ])
-        if LogicalType(titleOf: titled) != nil { return titled }
-        for (name, keyword) in [("items", "items"), ("values", "additionalProperties")] {
-            guard let part = connect[name], let schema = Self.translated(part) else { continue }
-            return ExactJSON.object([ExactJSON.Member(keyword, schema)])
+    /// A Connect schema as a JSON Schema, with the keywords of Confluent's converter. It describes no nulls.
+    private static func translated(_ connect: ExactJSON) -> ExactJSON {
+        let type: String = connect["type"]?.string ?? ""
+        // A map with other keys than strings is an array of pairs, and gets no type.
+        let jsonType: String? = connect["keys"]?["type"]?.string == "string" ? "object" : Self.jsonTypes[type]
+        let fields: [ExactJSON.Member]? = connect["fields"]?.elements?.compactMap { field -> ExactJSON.Member? in
+            field["field"]?.string.map { ExactJSON.Member($0, Self.translated(field)) }
         }
-        var properties: [ExactJSON.Member] = []
-        for field in connect["fields"]?.elements ?? [] {
-            guard let name = field["field"]?.string, let schema = Self.translated(field) else { continue }
-            properties.append(ExactJSON.Member(name, schema))
+        var members: [ExactJSON.Member] = []
+        func add(_ keyword: String, _ value: ExactJSON?) {
+            if let value { members.append(ExactJSON.Member(keyword, value)) }
         }
-        return properties.isEmpty ? nil : ExactJSON.object([ExactJSON.Member("properties", .object(properties))])
+        add("type", jsonType.map { ExactJSON.text($0) })
+        add("title", connect["name"])
+        add("connect.type", connect["type"])
+        add("connect.parameters", connect["parameters"])
+        add("items", connect["items"].map { Self.translated($0) })
+        add("additionalProperties", connect["values"].map { Self.translated($0) })
+        add("properties", fields.map { ExactJSON.object($0) })
+        return .object(members)
     }
 }

@@ -13,6 +13,8 @@ enum LogicalType: Equatable, Sendable {
     case uuid
 
     static let connectDecimalName = "org.apache.kafka.connect.data.Decimal"
+    /// Debezium's instant as a text of ISO 8601.
+    static let zonedTimestampName = "io.debezium.time.ZonedTimestamp"
 
     /// A type of Kafka Connect or Debezium. Nil for `connectDecimalName`, since each format has its own place for the scale.
     init?(connectName: String) {

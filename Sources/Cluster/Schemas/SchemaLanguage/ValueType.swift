@@ -1,3 +1,5 @@
+import Core
+
 /// A type of any format, as a table sees it. The types of a schema are in one array, and refer to each other by index.
 package struct ValueType: Sendable {
     package var kind: Kind
@@ -8,6 +10,8 @@ package struct ValueType: Sendable {
     package var symbols: [String] = []
     /// Whether a date or an instant is written as text.
     package var isText = false
+    /// What the values stand for, if `kind` has them only as text or as parts. Not every value fits it.
+    package var refinedKind: Kind?
 
     package enum Kind: Equatable, Sendable {
         case null, boolean, int, long, unsignedLong, float, double, string, bytes, enumeration
@@ -29,6 +33,9 @@ package struct ValueType: Sendable {
         case list
         /// The members are the key and the value.
         case map
+
+        /// For a decimal whose scale varies from value to value. Spark gives such a column the same type.
+        static var plainNumeric: Kind { .decimal(precision: 38, scale: 18) }
 
         /// Nil if no column holds such a decimal. Without a precision, it gets the highest that a column has.
         init?(precision: Int?, scale: Int) {
@@ -58,7 +65,7 @@ package struct ValueType: Sendable {
         }
     }
 
-    init(_ kind: Kind, members: [Member] = []) {
+    package init(_ kind: Kind, members: [Member] = []) {
         self.kind = kind
         self.members = members
     }
@@ -67,7 +74,7 @@ package struct ValueType: Sendable {
 extension LogicalValue {
     /// The whole microseconds since 1970 of an ISO 8601 text with a date. A time without a zone is in UTC.
     package static func microseconds(ofDateTime text: [UInt8]) -> Int64? {
-        guard let point = TimePoint(text), point.hasDate else { return nil }
+        guard let point = TimePoint(InternetTime.withFullZone(text)), point.hasDate else { return nil }
         let rounded: Int128 = point.nanoseconds < 0 ? point.nanoseconds - 999 : point.nanoseconds
         return Int64(exactly: rounded / 1000)
     }

@@ -108,8 +108,8 @@ struct TableKeeper: Sendable {
         guard ledger.isKeyed else { return nil }
         guard Int64(topic.partitions.count) > ledger.firstPartitionCount else {
             guard ledger.keysMovedAt != nil else { return nil }
-            return "some keys are not in the partitions that clients choose by default, and Apus cannot tell why; "
-                + "a custom partitioner is harmless, but if the topic has grown or its partitioner has changed, "
+            return "some keys are not in the partitions that clients choose by default, or their schema has changed; "
+                + "a custom partitioner is harmless, but after growth, a new partitioner or a new schema of the keys, "
                 + "a key keeps its old row too, until its old partition gets a tombstone"
         }
         return
@@ -266,8 +266,8 @@ struct TableKeeper: Sendable {
         case .empty:
             let config = context.image.topic(id: self.topic).map { context.image.tableConfig(ofTopic: $0.name) }
             guard let config, config.isOn else { return self.erase(now: context.now) }
-            var ledger = TableLedger(
-                mode: config.mode.rawValue, partitionBy: config.partitionBy, columns: TableColumns())
+            let columns = TableColumns(mapping: context.image.isUpgraded ? .second : .first)
+            var ledger = TableLedger(mode: config.mode.rawValue, partitionBy: config.partitionBy, columns: columns)
             ledger.firstPartitionCount = Int64(context.image.topic(id: self.topic)?.partitions.count ?? 0)
             if let lost = self.record?.summary {
                 // The leaders then report the offsets before their log start as skipped.

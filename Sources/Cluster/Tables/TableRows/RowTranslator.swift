@@ -23,24 +23,21 @@ package final class RowTranslator {
     package private(set) var truncation: Int?
     /// The error rows of truncations that have no effect, because the topic has several partitions.
     package private(set) var skippedTruncations: Set<Int> = []
+    /// The rows that lack unchanged values.
+    package private(set) var omissions: [Int: Omission] = [:]
     /// The number of rows with `_kafka_error`.
     package private(set) var errorCount = 0
     private let columns: TableColumns
     private let kafka: KafkaColumns
     private let mode: Mode
     private let hasOnePartition: Bool
-    /// Nil unless the table is keyed.
-    private let placeholder: UnchangedValues.Placeholder?
     private let values: TableConfig.Values
     private let bytesMax: Int
-    private let lookup: (SchemaFrame.Name?) -> SchemaLookup
-    private let schemaHeader = ByteSlice(SchemaFrame.headerName(isKey: false))
-    private var sources: [SchemaFrame.Name?: Source] = [:]
-    private var lastSource: Source?
-    /// The plan that was used last, unless its format is Protobuf, whose records also choose a message.
-    private var lastPlan: RowPlan?
-    private var lastPlanName: SchemaFrame.Name?
-    private var cachedWeight = 0
+    private let valuePlans: PlanCache<RowPlan>
+    /// Nil unless keys become columns.
+    private let keyPlans: PlanCache<RowPlan>?
+    private let valueHeader = ByteSlice(SchemaFrame.headerName(isKey: false))
+    private let keyHeader = ByteSlice(SchemaFrame.headerName(isKey: true))
     /// At least the size of `rows`, which takes a step for each column to measure.
     private var estimatedBytes = 0
     /// What cancelled rows had grown by. The columns keep that memory until `removeAll`.
@@ -48,10 +45,16 @@ package final class RowTranslator {
 
     /// Of the key, the value and the headers together. A row can have its value twice, and must fit into a file.
     private static let recordBytesMax = 16 << 20
-    /// About 30 MiB of plans. Beyond it, they are made again.
-    private static let cachedWeightMax = 100_000
+    private static let nullPayload = ByteSlice(Array("null".utf8))
 
     package enum Mode: Sendable { case append, upsert, debezium }
+
+    /// The columns of a row for which Debezium has sent its placeholder. They are null, and the key's former row has them.
+    package struct Omission: Hashable, Sendable {
+        package let columns: [Int32]
+        /// The `KafkaColumn`s that are set only because of the omission.
+        package let notes: [Int32]
+    }
 
     /// The first record of a batch that has no row yet.
     package struct Stop: Hashable, Sendable {
@@ -59,7 +62,7 @@ package final class RowTranslator {
         package var cause: Cause
     }
 
-    package enum Cause: Hashable, Sendable {
+    package enum Cause: Error, Hashable, Sendable {
         /// The rows have reached `bytesMax`.
         case full
         /// The lookup is pending.
@@ -68,43 +71,44 @@ package final class RowTranslator {
         case needsColumns(RowShape)
     }
 
-    /// The result of one lookup, with a plan for each message.
-    private final class Source {
-        let name: SchemaFrame.Name?
-        let schema: SchemaLookup
-        var plans: [MessagePath: Result<RowPlan, RowFault>] = [:]
-
-        init(name: SchemaFrame.Name?, schema: SchemaLookup) {
-            self.name = name
-            self.schema = schema
-        }
-    }
-
-    private enum Outcome {
-        case decoded(RowPlan.Change)
-        case bytes
-        case stop(Cause)
-    }
-
     /// - Parameters:
     ///   - bytesMax: the last row can pass it by up to 40 MiB.
     ///   - hasOnePartition: whether truncations apply. Records of different partitions have no order.
     ///   - placeholder: Debezium's `unavailable.value.placeholder`; nil for its default.
     ///   - lookup: gets nil for a value that names no schema. Its results are cached, except `pending`.
+    ///   - keyLookup: the same for a key that names a schema.
     package init(
         columns: TableColumns, mode: Mode, values: TableConfig.Values, bytesMax: Int, hasOnePartition: Bool = false,
-        placeholder: String? = nil, lookup: @escaping (SchemaFrame.Name?) -> SchemaLookup
+        placeholder: String? = nil, lookup: @escaping (SchemaFrame.Name?) -> SchemaLookup,
+        keyLookup: @escaping (SchemaFrame.Name) -> SchemaLookup = { _ in .bytes }
     ) throws(ParquetError) {
         let rows = try RowBuffer(fields: columns.fields)
         self.rows = rows
         self.kafka = KafkaColumns(of: rows)
         self.hasOnePartition = hasOnePartition
-        self.placeholder = mode == .append ? nil : UnchangedValues.Placeholder(placeholder)
         self.columns = columns
         self.mode = mode
         self.values = values
         self.bytesMax = bytesMax
-        self.lookup = lookup
+        func maker(_ role: StepBuilder.Role, _ unchanged: UnchangedValues.Placeholder?) -> PlanCache<RowPlan>.Make {
+            return { (schema: AnySchema, message: MessagePath) throws -> (plan: RowPlan, weight: Int) in
+                let plan = try RowPlan(schema, message: message, role: role, mapping: columns.mapping)
+                guard plan.bind(to: columns, in: rows, placeholder: unchanged) else {
+                    throw RowTranslator.Cause.needsColumns(plan.shape)
+                }
+                return (plan, plan.weight)
+            }
+        }
+        // In the first mapping, a value with an inline schema stays bytes, unless that would be an error.
+        let isFirst: Bool = columns.mapping == .first
+        self.valuePlans = PlanCache<RowPlan>(
+            readsInlineSchemas: values == .registry && (!isFirst || mode == .debezium), lookup: lookup,
+            make: maker(
+                mode == .debezium ? .envelope : .row, mode == .append ? nil : UnchangedValues.Placeholder(placeholder)))
+        let keyPlans = PlanCache<RowPlan>(
+            readsInlineSchemas: true, lookup: { name in name.map(keyLookup) ?? SchemaLookup.bytes },
+            make: maker(.column, nil))
+        self.keyPlans = isFirst || values == .bytes ? nil : keyPlans
     }
 
     /// Forgets the rows, and keeps the plans.
@@ -113,6 +117,7 @@ package final class RowTranslator {
         self.deletes = []
         self.truncation = nil
         self.skippedTruncations = []
+        self.omissions = [:]
         self.errorCount = 0
         self.cancelledBytes = 0
         self.estimatedBytes = 0
@@ -141,35 +146,36 @@ package final class RowTranslator {
         var size: Int = record.value?.count ?? 0
         size += record.key?.count ?? 0
         var header: ByteSlice?
+        var keyHeader: ByteSlice?
         if record.headers.count > 0 {
             for candidate in record.headers {
                 size += 2 * RowTally.valueBytes + 2 * candidate.key.count
                 size += candidate.value?.count ?? 0
-                if candidate.key == self.schemaHeader { header = candidate.value }
+                if candidate.key == self.valueHeader { header = candidate.value }
+                if candidate.key == self.keyHeader { keyHeader = candidate.value }
             }
         }
         let plainBytes = 2 * size + Int(self.columns.lastColumnID) * RowTally.valueBytes
         var tally = RowTally(bytes: plainBytes)
+        var decodedKey: PlanCache<RowPlan>.Found?
         self.rows.beginRow()
         do {
             guard size <= Self.recordBytesMax else {
                 throw RowFault("the record has more than 16 MiB, so the row lacks its content; read it from the topic")
             }
-            switch try self.read(record.value, header: header, &tally) {
-            case .decoded(let change): try self.note(change, hasKey: record.key != nil)
-            case .bytes:
-                tally.needsRawValue = true
-                try self.note(.write, hasKey: record.key != nil)
-            case .stop(let cause):
-                self.rows.cancelRow()
-                return cause
-            }
+            decodedKey = try self.plan(forKey: record.key, header: keyHeader)
+            try self.note(self.read(record.value, header: header, &tally), hasKey: record.key != nil)
+            if !tally.unchanged.isEmpty { self.noteOmission(&tally) }
+        } catch let cause as Cause {
+            self.rows.cancelRow()
+            return cause
         } catch {
             self.rows.cancelRow()
             self.rows.beginRow()
             tally.reason = RowFault.of(error).description
             self.cancelledBytes += tally.bytes - plainBytes
         }
+        if let decodedKey { self.estimatedBytes += self.setDecodedKey(decodedKey, after: tally.bytes) }
         if tally.reason != nil { tally.needsRawValue = true }
         self.estimatedBytes += tally.bytes + (tally.reason?.utf8.count ?? 0)
         if self.kafka.setPlace(of: record, partition, epoch, error: tally.reason) { self.errorCount += 1 }
@@ -202,93 +208,86 @@ package final class RowTranslator {
         self.truncation = self.rows.rowCount
     }
 
-    /// Sets the value's columns in the open row.
-    private func read(_ value: ByteSlice?, header: ByteSlice?, _ tally: inout RowTally) throws -> Outcome {
-        guard let value else { return .decoded(.delete) }
-        guard self.values != .bytes else { return .bytes }
-        if let header {
-            let name = header.withUnsafeBytes { SchemaFrame.Name($0, isHeader: true) }
+    /// The error stays if the table turns out to lack one of the values.
+    private func noteOmission(_ tally: inout RowTally) {
+        var notes: [KafkaColumn] = []
+        if tally.reason == nil {
+            notes = tally.needsRawValue ? [.error] : [.error, .raw]
+            let names: String = tally.unchanged.map(\.name).joined(separator: ", ")
+            tally.reason = """
+                Debezium did not send the unchanged values of \(names), and null replaces those that the table lacked; \
+                set REPLICA IDENTITY FULL on the source table, or let Debezium reselect these columns
+                """
+        }
+        let columns: [Int32] = tally.unchanged.map(\.id)
+        self.omissions[self.rows.rowCount] = Omission(columns: columns, notes: notes.map(\.rawValue))
+    }
+
+    /// Nil if the key has no usable schema. Throws only a `Cause`.
+    private func plan(forKey key: ByteSlice?, header: ByteSlice?) throws -> PlanCache<RowPlan>.Found? {
+        guard let plans = self.keyPlans, let key else { return nil }
+        let name = (header ?? key).withUnsafeBytes { SchemaFrame.Name($0, isHeader: header != nil) }
+        do {
+            return try plans.find(key, named: name, header: header)
+        } catch {
+            if error is Cause { throw error }
+            return nil
+        }
+    }
+
+    /// Returns by how much the row has grown. A key that does not decode leaves its column null, and stays in `_kafka_key`.
+    private func setDecodedKey(_ key: PlanCache<RowPlan>.Found, after bytes: Int) -> Int {
+        var tally = RowTally(bytes: bytes)
+        do {
+            _ = try key.plan.read(key.payload, &tally)
+        } catch {
+            key.plan.root.target.column?.setNull()
+            self.cancelledBytes += tally.bytes - bytes
+        }
+        return tally.bytes - bytes
+    }
+
+    /// Sets the value's columns in the open row. Throws a `Cause` if the record must wait.
+    private func read(_ value: ByteSlice?, header: ByteSlice?, _ tally: inout RowTally) throws -> RowPlan.Change {
+        guard let value else { return .delete }
+        guard self.values != .bytes else { return try self.keepBytes(&tally) }
+        let name = (header ?? value).withUnsafeBytes { SchemaFrame.Name($0, isHeader: header != nil) }
+        guard self.values == .latest, header == nil, name != nil else {
             return try self.decode(value, named: name, header: header, &tally)
         }
-        let name = value.withUnsafeBytes { SchemaFrame.Name($0, isHeader: false) }
-        guard self.values == .latest, name != nil else { return try self.decode(value, named: name, &tally) }
         let bytesBefore = tally.bytes
         // A bare payload of Avro can begin like an id. So the id counts only if the value does not decode without it.
         do {
             return try self.decode(value, named: nil, &tally)
         } catch {
-            switch self.source(named: name).schema {
+            if error is Cause { throw error }
+            switch self.valuePlans.schema(named: name) {
             case .bytes, .refused: throw error
             case .schema, .pending: self.rows.cancelRow()
             }
             self.cancelledBytes += tally.bytes - bytesBefore
+            tally.reason = nil
             self.rows.beginRow()
             return try self.decode(value, named: name, &tally)
         }
     }
 
-    /// - Parameter name: from the header if there is one, or else from the start of the value.
     private func decode(
         _ value: ByteSlice, named name: SchemaFrame.Name?, header: ByteSlice? = nil, _ tally: inout RowTally
-    ) throws -> Outcome {
-        if let plan = self.lastPlan, name == self.lastPlanName {
-            let start: Int = header == nil ? (name?.size ?? 0) : 0
-            return .decoded(try plan.read(value[start..<value.count], &tally))
+    ) throws -> RowPlan.Change {
+        guard let found = try self.valuePlans.find(value, named: name, header: header) else {
+            return try self.keepBytes(&tally)
         }
-        let source = self.source(named: name)
-        switch source.schema {
-        case .bytes where self.mode == .debezium:
-            throw RowFault("the topic has no schema; give Debezium a converter that uses the schema registry")
-        case .bytes: return .bytes
-        case .pending: return .stop(.needsSchema(name))
-        case .refused(let reason): throw RowFault(reason)
-        case .schema(let schema):
-            var content: (message: MessagePath, payload: ByteSlice) = (MessagePath.first, value)
-            if name != nil, let frame = SchemaFrame(value, header: header) {
-                content = try frame.content(schema.format)
-            }
-            let plan: RowPlan
-            if let known = source.plans[content.message] {
-                plan = try known.get()
-            } else {
-                plan = try self.makePlan(for: content.message, of: schema, source)
-                if let shape = plan.bind(to: self.columns, in: self.rows, placeholder: self.placeholder) {
-                    return .stop(.needsColumns(shape))
-                }
-                // A huge plan must not displace itself.
-                self.cachedWeight += min(plan.weight, Self.cachedWeightMax / 4)
-                source.plans[content.message] = .success(plan)
-            }
-            if schema.format != .protobuf {
-                self.lastPlan = plan
-                self.lastPlanName = name
-            }
-            return .decoded(try plan.read(content.payload, &tally))
-        }
+        // Connect takes an inline schema with a null payload for a tombstone.
+        if name == nil, self.values == .registry, found.payload == Self.nullPayload { return .delete }
+        return try found.plan.read(found.payload, &tally)
     }
 
-    /// Caches a failure.
-    private func makePlan(for message: MessagePath, of schema: AnySchema, _ source: Source) throws -> RowPlan {
-        do {
-            return try RowPlan(schema, message: message, isEnvelope: self.mode == .debezium)
-        } catch {
-            self.cachedWeight += message.indexes.count
-            source.plans[message] = .failure(RowFault.of(error))
-            throw error
+    private func keepBytes(_ tally: inout RowTally) throws -> RowPlan.Change {
+        guard self.mode != .debezium else {
+            throw RowFault("the value has no schema; use a converter with the schema registry, or schemas.enable=true")
         }
-    }
-
-    private func source(named name: SchemaFrame.Name?) -> Source {
-        if self.cachedWeight > Self.cachedWeightMax {
-            self.sources = [:]
-            self.lastSource = nil
-            self.cachedWeight = 0
-        }
-        if let last = self.lastSource, last.name == name { return last }
-        let source = self.sources[name] ?? Source(name: name, schema: self.lookup(name))
-        if case .pending = source.schema { return source }
-        if self.sources.updateValue(source, forKey: name) == nil { self.cachedWeight += 1 }
-        self.lastSource = source
-        return source
+        tally.needsRawValue = true
+        return .write
     }
 }

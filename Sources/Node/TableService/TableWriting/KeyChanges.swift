@@ -3,13 +3,16 @@ import Tables
 
 /// The keys that one round has written or deleted in one partition of a keyed table.
 final class KeyChanges {
-    /// The last record of a key. `row` is -1 if that has deleted the key.
+    /// The last record of a key. `row` is -1 if that has deleted the key, or is incomplete.
     private struct Latest {
         let group: Int32
         var row: Int32
     }
 
+    /// The rows that wait for unchanged values. Set it before the last call of `add`.
+    var incomplete: IncompleteRows?
     private let hash: KeyHash
+    private let values: KeyValues?
     private var latest: [KeyHash.Value: Latest] = [:]
     /// Where each call of `write` has put its rows.
     private var groups: [OutputFiles.Place?] = []
@@ -22,22 +25,36 @@ final class KeyChanges {
     /// The rows in this round's files that later records have replaced, in no order.
     private(set) var replaced: [TableKey: [Int]] = [:]
 
-    init(hash: KeyHash) { self.hash = hash }
+    init(hash: KeyHash, values: KeyValues?) {
+        self.hash = hash
+        self.values = values
+    }
 
     var count: Int { self.latest.count }
 
-    /// Passes the last row of each key to `write`, unless it deletes the key. Rows without a key all stay.
+    /// Passes the last row of each key to `write`, unless it deletes the key or is `incomplete`. Rows without a key all stay.
     func add(_ rows: [Int], keys: Column, deletes: Set<Int>, write: ([Int]) throws -> OutputFiles.Place) rethrows {
         precondition(self.filter.isEmpty, "all keys are known before the search")
         let group = Int32(self.groups.count)
-        let hashes: [KeyHash.Value?] = rows.map { row in keys.bytes(row: row).map { self.hash.value(of: $0) } }
+        let hashes: [KeyHash.Value?] = rows.map { row in
+            keys.bytes(row: row).map { self.hash.value(of: $0, by: self.values) }
+        }
         var isKept = [Bool](repeating: true, count: rows.count)
         for index in rows.indices.reversed() {
             guard let hash = hashes[index] else { continue }
             let former = self.latest.updateValue(Latest(group: group, row: -1), forKey: hash)
-            isKept[index] = former?.group != group && !deletes.contains(rows[index])
+            let isLast = former?.group != group
+            let isDelete = deletes.contains(rows[index])
+            isKept[index] = isLast && !isDelete
+            var place: OutputFiles.Place?
             if let former, former.row >= 0, let start = self.groups[Int(former.group)] {
+                place = OutputFiles.Place(file: start.file, row: start.row + Int(former.row))
                 self.replaced[start.file, default: []].append(start.row + Int(former.row))
+            }
+            guard let incomplete = self.incomplete else { continue }
+            if !isLast { incomplete.noteEarlier(rows[index], of: hash, isDelete: isDelete) }
+            if isKept[index], incomplete.hold(rows[index], of: hash, after: place, replacesCommitted: former == nil) {
+                isKept[index] = false
             }
         }
         var kept: [Int] = []
@@ -77,5 +94,13 @@ final class KeyChanges {
             if bits & 1 == 1, self.latest[hash] != nil { rows.append(firstRow + index) }
         }
         return rows
+    }
+}
+
+extension KeyHash {
+    /// - Parameter values: nil to hash the bytes.
+    func value(of key: UnsafeRawBufferPointer, by values: KeyValues?) -> KeyHash.Value {
+        guard let values else { return self.value(of: key) }
+        return values.withValue(of: key) { self.value(of: $0) }
     }
 }

@@ -4,15 +4,23 @@ import Synchronization
 import Tables
 import Wire
 
-/// The hash of each row's key, for the data files of keyed tables. Files never change, so no entry becomes stale. Thread-safe.
+/// The hash of each row's key, for the data files of keyed tables. Files never change, so an entry becomes stale only
+/// when the schemas of the keys change. Thread-safe.
 ///
 /// A full index takes no more files, and each round downloads those again. A round searches all files of a partition in turn,
 /// so an eviction would always drop what is needed next.
 final class KeyIndex: Sendable {
     typealias Hashes = [KeyHash.Value]
 
+    private struct Entry {
+        var files: [TableKey: Hashes] = [:]
+        /// The schemas with which the keys were hashed; nil for their bytes.
+        var schemaIDs: [Int32]?
+        var framings: Set<KeyValues.Framing> = []
+    }
+
     private struct State {
-        var files: [TopicIDPartition: [TableKey: Hashes]] = [:]
+        var partitions: [TopicIDPartition: Entry] = [:]
         var rowCount = 0
     }
 
@@ -20,19 +28,23 @@ final class KeyIndex: Sendable {
     private let rowCountMax: Int
     private let state = Mutex(State())
 
+    /// Of a partition. Producers can invent types without end.
+    private static let framingCountMax = 64
+
     init(hash: KeyHash, bytesMax: Int) {
         self.hash = hash
         self.rowCountMax = bytesMax / MemoryLayout<KeyHash.Value>.stride
     }
 
     func hashes(of file: TableKey, in partition: TopicIDPartition) -> Hashes? {
-        self.state.withLock { $0.files[partition]?[file] }
+        self.state.withLock { $0.partitions[partition]?.files[file] }
     }
 
     /// Hashes the keys of a file, and keeps them if there is room. `body` gets each row group with its first row.
-    func read(_ bytes: ByteSlice, of file: TableFile, in partition: TopicIDPartition, _ body: (Hashes, Int) -> Void)
-        throws
-    {
+    func read(
+        _ bytes: ByteSlice, of file: TableFile, in partition: TopicIDPartition, by values: KeyValues? = nil,
+        _ body: (Hashes, Int) -> Void
+    ) throws {
         let reader = try ParquetReader(bytes)
         guard Int64(reader.rowCount) == file.rowCount else {
             throw TableWait("it has other rows than its manifest says")
@@ -46,39 +58,52 @@ final class KeyIndex: Sendable {
             let keys = buffer.columns[0]
             let hashes: Hashes = (0..<buffer.rowCount).map { row in
                 guard let key = keys.bytes(row: row) else { return KeyHash.Value.zero }
-                return self.hash.value(of: key)
+                return self.hash.value(of: key, by: values)
             }
             body(hashes, reader.rows(ofGroup: group).lowerBound)
             if mayFit { all += hashes }
             buffer.removeAll()
         }
         self.state.withLock { state in
-            guard mayFit, state.rowCount + all.count <= self.rowCountMax, let known = state.files[partition],
-                known[file.key] == nil
+            guard mayFit, state.rowCount + all.count <= self.rowCountMax, state.partitions[partition] != nil,
+                state.partitions[partition]?.files[file.key] == nil
             else { return }
-            state.files[partition]?[file.key] = all
+            state.partitions[partition]?.files[file.key] = all
             state.rowCount += all.count
         }
     }
 
-    /// Forgets the other files of a partition.
-    func keep(_ live: Set<TableKey>, of partition: TopicIDPartition) {
+    /// Forgets the other files of a partition, and all of them if its keys have other schemas now.
+    func keep(_ live: Set<TableKey>, of partition: TopicIDPartition, schemaIDs: [Int32]?) {
         self.state.withLock { state in
-            for (key, hashes) in state.files[partition] ?? [:] where !live.contains(key) {
-                state.files[partition]?[key] = nil
+            guard let entry = state.partitions[partition] else { return }
+            for (key, hashes) in entry.files where !live.contains(key) || entry.schemaIDs != schemaIDs {
+                state.partitions[partition]?.files[key] = nil
                 state.rowCount -= hashes.count
             }
+            state.partitions[partition]?.schemaIDs = schemaIDs
+        }
+    }
+
+    /// Adds the framings of a round. Returns whether the keys of one type have had several.
+    func add(_ framings: Set<KeyValues.Framing>, to partition: TopicIDPartition) -> Bool {
+        self.state.withLock { (state: inout State) -> Bool in
+            let all: Set<KeyValues.Framing> = framings.union(state.partitions[partition]?.framings ?? [])
+            if all.count <= Self.framingCountMax { state.partitions[partition]?.framings = all }
+            return Set(all.map { $0.type }).count < all.count
         }
     }
 
     /// From now on, the index has only the files of these partitions.
     func keep(partitions: Set<TopicIDPartition>) {
         self.state.withLock { state in
-            for (partition, files) in state.files where !partitions.contains(partition) {
-                state.files[partition] = nil
-                for hashes in files.values { state.rowCount -= hashes.count }
+            for (partition, entry) in state.partitions where !partitions.contains(partition) {
+                state.partitions[partition] = nil
+                for hashes in entry.files.values { state.rowCount -= hashes.count }
             }
-            for partition in partitions where state.files[partition] == nil { state.files[partition] = [:] }
+            for partition in partitions where state.partitions[partition] == nil {
+                state.partitions[partition] = Entry()
+            }
         }
     }
 }

@@ -42,7 +42,7 @@ final class RoundDriver: @unchecked Sendable {
                     }
                     let truncated: [PartitionCursor] = plan.cursors.filter { $0.cut != nil }
                     guard truncated.isEmpty else { return RowRemoval.start(job, cursors: truncated) }
-                    job.run { try RoundDriver(job, plan, state, memory).proceed(after: .began) }
+                    job.run { try RoundDriver(job, plan, state, memory).begin() }
                 }
             }
         }
@@ -61,9 +61,12 @@ final class RoundDriver: @unchecked Sendable {
         schemas.awaitsCopies = table.hasRegistry && plan.isMirror && !plan.round.hasWaited
         let output = OutputFiles(of: job, generation: state.generation)
         let translator = try Self.translator(state.columns, table, schemas)
+        let decodesKeys: Bool = table.config.isKeyed && table.config.values != .bytes
+        let keyValues: KeyValues? = decodesKeys ? KeyValues(lookup: { schemas.findKey($0) }) : nil
         self.rows = RoundRows(
             plan.cursors, translator: translator, spec: state.spec,
-            hash: table.config.isKeyed ? services.keys.hash : nil, output: output, partitionCount: table.partitionCount)
+            hash: table.config.isKeyed ? services.keys.hash : nil, keyValues: keyValues, output: output,
+            partitionCount: table.partitionCount)
         self.job = job
         self.replicas = plan.replicas
         self.memory = memory
@@ -85,7 +88,13 @@ final class RoundDriver: @unchecked Sendable {
         return try RowTranslator(
             columns: columns, mode: mode, values: table.config.values, bytesMax: RoundRows.groupBytesMax,
             hasOnePartition: table.partitionCount == 1, placeholder: table.config.placeholder,
-            lookup: { schemas.find($0) })
+            lookup: { schemas.find($0) }, keyLookup: { schemas.findKey($0) })
+    }
+
+    /// The keys in older files cannot wait for a schema, so the registry must be current before keys are compared.
+    private func begin() throws {
+        if self.rows.keyValues != nil, !self.schemas.isCurrent { return self.readRegistry(then: .began) }
+        try self.proceed(after: .began)
     }
 
     private func proceed(after event: TranslationRound.Event) throws {
@@ -97,7 +106,7 @@ final class RoundDriver: @unchecked Sendable {
         case .translate(let index):
             let stop = try self.rows.take(self.chunk, at: index)
             try self.proceed(after: .translated(stop, awaitsLatest: self.schemas.awaitsLatest))
-        case .readRegistry: self.readRegistry()
+        case .readRegistry: self.readRegistry(then: .registryRead)
         case .addColumns(let shape): self.addColumns(for: shape)
         case .commit: try self.putFiles()
         }
@@ -120,7 +129,7 @@ final class RoundDriver: @unchecked Sendable {
         }
     }
 
-    private func readRegistry() {
+    private func readRegistry(then event: TranslationRound.Event) {
         self.job.services.registry.current { result in
             self.job.run {
                 guard case .success(let current) = result else {
@@ -128,7 +137,7 @@ final class RoundDriver: @unchecked Sendable {
                 }
                 self.schemas.registry = current
                 self.schemas.isCurrent = true
-                try self.proceed(after: .registryRead)
+                try self.proceed(after: event)
             }
         }
     }
@@ -168,8 +177,10 @@ final class RoundDriver: @unchecked Sendable {
     private func deleteReplacedRows(of whole: TableProposal) {
         self.job.services.tables.state(of: self.job.table.id, filesOf: self.rows.changes.keys.sorted()) { result in
             self.job.run {
+                let ids: [Int32]? = self.rows.keyValues == nil ? nil : self.schemas.keyIDs
                 let deletion = RowDeletion(
-                    whole, changes: self.rows.changes, state: try result.get(), output: self.output, job: self.job
+                    whole, rows: self.rows, keySchemaIDs: ids, state: try result.get(), output: self.output,
+                    job: self.job
                 ) { proposal in
                     if proposal.ranges.count < whole.ranges.count { self.round.noteShortened() }
                     self.propose(proposal)

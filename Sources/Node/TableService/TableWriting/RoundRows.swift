@@ -5,7 +5,7 @@ import Wire
 
 /// Turns the batches of one round into files, one partition after the other. It does no I/O.
 ///
-/// After `flush`, the files have exactly the committed records that the cursors have passed.
+/// After `flush`, the files and the incomplete rows have exactly the committed records that the cursors have passed.
 final class RoundRows {
     private(set) var cursors: [PartitionCursor]
     /// Empty unless the table is keyed.
@@ -13,10 +13,12 @@ final class RoundRows {
     /// The round takes no more records.
     private(set) var isFull = false
     private(set) var recordCount = 0
-    /// The rows with `_kafka_error`.
-    private(set) var errorCount = 0
+    /// The rows with `_kafka_error`, without those of `IncompleteRows`.
+    private var flushedErrorCount = 0
     private let output: OutputFiles
     private let hash: KeyHash?
+    /// Nil if keys are compared by their bytes.
+    let keyValues: KeyValues?
     private let scratch = CompressionScratch()
     private var translator: RowTranslator
     private var spec: PartitionSpec
@@ -40,14 +42,20 @@ final class RoundRows {
     /// - Parameter hash: nil unless the table is keyed.
     init(
         _ cursors: [PartitionCursor], translator: RowTranslator, spec: PartitionSpec, hash: KeyHash?,
-        output: OutputFiles, partitionCount: Int
+        keyValues: KeyValues? = nil, output: OutputFiles, partitionCount: Int
     ) {
         self.partitionCount = partitionCount
         self.cursors = cursors
         self.translator = translator
         self.spec = spec
         self.hash = hash
+        self.keyValues = keyValues
         self.output = output
+    }
+
+    /// The rows with `_kafka_error`.
+    var errorCount: Int {
+        self.changes.values.reduce(self.flushedErrorCount) { $0 + ($1.incomplete?.errorCount ?? 0) }
     }
 
     /// What the files cover after `flush`. A truncation without effect counts as skipped, which raises a finding.
@@ -165,10 +173,20 @@ final class RoundRows {
             parts = self.spec.split(buffer, rows: Array(0..<end))
         }
         let deletes = Set(self.translator.deletes)
+        let omissions: [Int: RowTranslator.Omission] = self.translator.omissions
+        var held: RowBuffer?
+        if !omissions.isEmpty {
+            // The round ends, so that it holds only one row group until the former rows are found.
+            self.isFull = true
+            held = try RowBuffer(fields: buffer.fields)
+            try held?.append(from: buffer)
+        }
         for part in parts {
             self.recordCount += part.rows.count
             if self.translator.errorCount > 0 {
-                self.errorCount += part.rows.count(where: { self.column(.error).bytes(row: $0) != nil })
+                self.flushedErrorCount += part.rows.count(where: { (row: Int) -> Bool in
+                    self.column(.error).bytes(row: row) != nil && omissions[row]?.notes.isEmpty != false
+                })
             }
             guard let hash = self.hash else {
                 try self.output.write(buffer, rows: part.rows, to: part.partition)
@@ -178,7 +196,9 @@ final class RoundRows {
                 throw TableWait("a keyed table must be partitioned by _kafka_partition")
             }
             if self.hasMovedKeys(part.rows, in: partition) { self.withMovedKeys.insert(partition) }
-            let changes = self.changes[partition] ?? KeyChanges(hash: hash)
+            let changes = self.changes[partition] ?? KeyChanges(hash: hash, values: self.keyValues)
+            precondition(changes.incomplete == nil, "no row group follows one with omissions")
+            changes.incomplete = held.map { IncompleteRows($0, omissions: omissions, partition: part.partition) }
             self.changes[partition] = changes
             let skipped: Set<Int> = self.translator.skippedTruncations.intersection(part.rows)
             self.skippedTruncationCounts[partition, default: 0] += skipped.count

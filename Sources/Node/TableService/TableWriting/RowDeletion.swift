@@ -3,7 +3,7 @@ import Log
 import Tables
 import Wire
 
-/// Adds the position deletes to a round of a keyed table, one partition and one file at a time.
+/// Adds the position deletes and the incomplete rows to a round of a keyed table, one partition and one file at a time.
 final class RowDeletion: @unchecked Sendable {
     // Unchecked: `TableJob` runs one step at a time, and only steps access the mutable state.
 
@@ -11,6 +11,8 @@ final class RowDeletion: @unchecked Sendable {
     private let location: TableLocation
     private let output: OutputFiles
     private let changes: [PartitionIndex: KeyChanges]
+    private let keyValues: KeyValues?
+    private let keySchemaIDs: [Int32]?
     private let committed: [PartitionIndex?: [TableFile]]
     private let written: [PartitionIndex?: [TableFile]]
     private let completion: @Sendable (TableProposal) -> Void
@@ -21,6 +23,10 @@ final class RowDeletion: @unchecked Sendable {
     private var left: [TableFile] = []
     /// The rows of the current file with a changed key.
     private var rows: [Int] = []
+    /// Their hashes, if the partition has `incomplete` rows.
+    private var hashes: KeyIndex.Hashes = []
+    /// Those of the current partition, until they are written.
+    private var incomplete: IncompleteRows?
 
     /// Further partitions are left to the next round, so that the coordinator accepts the proposal.
     private static let fileCountMax = 2000
@@ -29,16 +35,19 @@ final class RowDeletion: @unchecked Sendable {
 
     /// - Parameters:
     ///   - round: has the ranges and the data files.
+    ///   - keySchemaIDs: the schemas that `rows.keyValues` can find.
     ///   - state: has the files of the partitions with changes.
     ///   - completion: runs as a step, when all files of the proposal are in the store.
     init(
-        _ round: TableProposal, changes: [PartitionIndex: KeyChanges], state: TableState, output: OutputFiles,
+        _ round: TableProposal, rows: RoundRows, keySchemaIDs: [Int32]?, state: TableState, output: OutputFiles,
         job: TableJob, completion: @escaping @Sendable (TableProposal) -> Void
     ) {
         self.job = job
         self.location = state.location
         self.output = output
-        self.changes = changes
+        self.changes = rows.changes
+        self.keyValues = rows.keyValues
+        self.keySchemaIDs = keySchemaIDs
         self.committed = Dictionary(grouping: state.files) { $0.partition.kafkaPartition }
         self.written = Dictionary(grouping: round.added) { $0.partition.kafkaPartition }
         self.completion = completion
@@ -50,18 +59,22 @@ final class RowDeletion: @unchecked Sendable {
     func proceed() throws {
         guard self.output.byteCount < Self.pendingBytesMax else { return self.upload { try self.proceed() } }
         while self.left.isEmpty {
+            if let file = self.incomplete?.nextFile { return self.complete(from: file) }
+            try self.incomplete?.writeRest(to: self.output)
+            self.incomplete = nil
             guard self.proposal.added.count + self.output.count < Self.fileCountMax, let range = self.ranges.popFirst()
-            else { return self.upload { self.completion(self.proposal) } }
+            else { return self.finish() }
             try self.begin(range)
         }
         let (file, keys) = (self.left.removeLast(), self.job.services.keys)
         self.rows = []
+        self.hashes = []
         if let hashes = keys.hashes(of: file.key, in: self.partition) {
             self.search(hashes, from: 0)
             return try self.searched(file)
         }
         self.job.get(file.key) { bytes in
-            try keys.read(bytes, of: file, in: self.partition) { self.search($0, from: $1) }
+            try keys.read(bytes, of: file, in: self.partition, by: self.keyValues) { self.search($0, from: $1) }
         } then: {
             try self.searched(file)
         }
@@ -77,26 +90,31 @@ final class RowDeletion: @unchecked Sendable {
             }
         }
         self.partition.partition = range.partition
+        self.incomplete = changes.incomplete
         self.left = (self.committed[range.partition] ?? []).filter { $0.key.kind == .rows }
         if changes.isTruncated {
             for file in self.committed[range.partition] ?? [] { self.proposal.removed.append(file.key) }
             self.left = []
         }
-        self.job.services.keys.keep(Set(self.left.map(\.key)), of: self.partition)
+        self.job.services.keys.keep(Set(self.left.map(\.key)), of: self.partition, schemaIDs: self.keySchemaIDs)
     }
 
     private func search(_ hashes: KeyIndex.Hashes, from firstRow: Int) {
-        self.rows += self.changes[self.partition.partition]?.rows(among: hashes, from: firstRow) ?? []
+        let rows: [Int] = self.changes[self.partition.partition]?.rows(among: hashes, from: firstRow) ?? []
+        self.rows += rows
+        if self.incomplete != nil { for row in rows { self.hashes.append(hashes[row - firstRow]) } }
     }
 
     private func searched(_ file: TableFile) throws {
         let files = self.committed[self.partition.partition] ?? []
         guard !self.rows.isEmpty, let former = files.first(where: { $0.referencedFile == file.key }) else {
+            self.noteFormerRows(in: file, without: [])
             if !self.rows.isEmpty { try self.delete(self.rows, of: file) }
             return self.job.run { try self.proceed() }
         }
         self.job.get(former.key) { bytes in
             let before = try OutputFiles.deletedRows(in: bytes, of: file)
+            self.noteFormerRows(in: file, without: before)
             let all = Self.union(before, self.rows)
             guard all.count > before.count else { return }
             self.proposal.removed.append(former.key)
@@ -104,6 +122,33 @@ final class RowDeletion: @unchecked Sendable {
         } then: {
             try self.proceed()
         }
+    }
+
+    private func noteFormerRows(in file: TableFile, without deleted: [Int]) {
+        guard let incomplete = self.incomplete else { return }
+        let gone = Set(deleted)
+        for (row, hash) in zip(self.rows, self.hashes) where !gone.contains(row) {
+            incomplete.noteCommitted(OutputFiles.Place(file: file.key, row: row), of: hash)
+        }
+    }
+
+    private func complete(from file: TableKey) {
+        self.job.get(file) { bytes in
+            try self.incomplete?.write(from: bytes, of: file, to: self.output)
+        } then: {
+            try self.proceed()
+        }
+    }
+
+    /// Another framing gives a key another partition, where its former row is out of reach.
+    private func finish() {
+        for index in self.proposal.ranges.indices where self.job.table.partitionCount > 1 {
+            let id = TopicIDPartition(topicID: self.job.table.id, partition: self.proposal.ranges[index].partition)
+            if self.job.services.keys.add(self.keyValues?.framings ?? [], to: id) {
+                self.proposal.ranges[index].hasMovedKeys = true
+            }
+        }
+        self.upload { self.completion(self.proposal) }
     }
 
     private func delete(_ rows: [Int], of file: TableFile) throws {

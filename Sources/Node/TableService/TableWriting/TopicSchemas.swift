@@ -2,7 +2,7 @@ import Core
 import Schemas
 import Tables
 
-/// Finds the schemas of a topic's values for one round.
+/// Finds the schemas of a topic's keys and values for one round.
 ///
 /// A row cannot be decoded again. So a schema counts as missing only in a registry that is newer than the record.
 final class TopicSchemas {
@@ -20,6 +20,7 @@ final class TopicSchemas {
     /// Whether an account may describe the topic.
     var seesTopic: (Account) -> Bool = { _ in false }
     private let subject: Subject
+    private let keySubject: Subject
     private let usesLatest: Bool
     private let catalog: SchemaCatalog
     private let isWriter: (Account) -> Bool
@@ -30,10 +31,23 @@ final class TopicSchemas {
         isWriter: @escaping (Account) -> Bool
     ) {
         self.subject = Subject(topic: topic, isKey: false)
+        self.keySubject = Subject(topic: topic, isKey: true)
         self.usesLatest = usesLatest
         self.registry = registry
         self.catalog = catalog
         self.isWriter = isWriter
+    }
+
+    /// The versions of the keys' subject.
+    var keyIDs: [Int32] {
+        self.registry.versions(of: self.registry.resolve(self.keySubject, isReadable: self.isTrusted)).map(\.id)
+    }
+
+    /// Many keys begin like an id by chance, such as small longs. So only the topic's subjects count, and no key waits for
+    /// a mirror.
+    func findKey(_ name: SchemaFrame.Name) -> SchemaLookup {
+        if let key = self.key(of: name, near: self.keySubject) { return self.parse(key) }
+        return self.isCurrent ? .bytes : .pending
     }
 
     /// - Parameter name: nil for a value that names no schema.
@@ -51,7 +65,9 @@ final class TopicSchemas {
             self.awaitsLatest = true
             return .pending
         }
-        if let key = self.key(of: name) { return self.accept(key, for: name, rivals: self.mayBeOfProducer) }
+        if let key = self.key(of: name, near: self.subject) {
+            return self.accept(key, for: name, rivals: self.mayBeOfProducer)
+        }
         guard !self.awaitsCopies else { return .pending }
         if case .id(let id) = name,
             self.registry.topicSubjects(with: id, near: self.subject).contains(where: {
@@ -73,7 +89,7 @@ final class TopicSchemas {
         // One writer is enough to give an id another meaning.
         func mayBeMeant(_ subject: Subject) -> Bool { self.isTrusted(subject) || isOpen(subject) }
         var result = SchemaLookup.bytes
-        for key in self.candidates(for: name) {
+        for key in self.candidates(for: name, near: self.subject) {
             if case .id = name, self.registry.alternative(to: key, near: self.subject, among: mayBeMeant) != nil {
                 return .refused("several contexts have a schema with \(name); send GUIDs, or use TopicNameStrategy")
             }
@@ -86,24 +102,25 @@ final class TopicSchemas {
         return result
     }
 
-    private func candidates(for name: SchemaFrame.Name) -> [SchemaKey] {
+    private func candidates(for name: SchemaFrame.Name, near subject: Subject) -> [SchemaKey] {
         switch name {
         case .id(let id):
-            self.registry.key(ofID: id, near: self.subject, preferring: self.isTrusted).map { [$0] } ?? []
+            self.registry.key(ofID: id, near: subject, preferring: self.isTrusted).map { [$0] } ?? []
         case .guid(let guid): self.registry.keys(withGUID: guid)
         }
     }
 
-    private func key(of name: SchemaFrame.Name) -> SchemaKey? {
-        self.candidates(for: name).first { key in
-            self.registry.isOfTopic(key, near: self.subject)
-                && self.registry.decidingVersion(of: key, near: self.subject, among: self.isTrusted) != nil
+    private func key(of name: SchemaFrame.Name, near subject: Subject) -> SchemaKey? {
+        self.candidates(for: name, near: subject).first { key in
+            self.registry.isOfTopic(key, near: subject)
+                && self.registry.decidingVersion(of: key, near: subject, among: self.isTrusted) != nil
         }
     }
 
     /// Otherwise a tenant could give columns to the table of another tenant, or learn that tenant's schemas from its own.
     private func isTrusted(_ subject: Subject) -> Bool {
-        guard subject != self.subject, let creator = self.registry.creator(of: subject) else { return true }
+        if subject == self.subject || subject == self.keySubject { return true }
+        guard let creator = self.registry.creator(of: subject) else { return true }
         return self.isWriter(creator)
     }
 

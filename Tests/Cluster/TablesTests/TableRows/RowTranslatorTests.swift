@@ -197,7 +197,8 @@ struct RowTranslatorTests {
         try table.expect([similar, "{'id':2}", similar], with: [])
         let translator = try table.translate().0
         let reason = translator.rows.texts(.error)[1]
-        #expect(reason.hasPrefix("null replaces the unchanged values that Debezium did not send: s, t, n;"))
+        #expect(reason.hasPrefix("Debezium did not send the unchanged values of s, t, n, and null"))
+        #expect(translator.omissions[1]?.notes == [KafkaColumn.error.rawValue, KafkaColumn.raw.rawValue])
         #expect(translator.errorCount == 1)
     }
 

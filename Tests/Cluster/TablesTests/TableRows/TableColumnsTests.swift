@@ -1,6 +1,7 @@
 import Schemas
-import Tables
 import Testing
+
+@testable import Tables
 
 struct TableColumnsTests {
     @Test("types widen, aliases match, and a forbidden change adds a column") func avroEvolution() throws {
@@ -13,13 +14,42 @@ struct TableColumnsTests {
         #expect(table.columns.schemaID == 3)
     }
 
-    @Test("Protobuf matches by number within a message, and by name between messages") func numbers() throws {
+    @Test("Protobuf matches by name, and in the first mapping a renamed field by its number") func numbers() throws {
         let table = TestTable()
         try table.add(.protobuf, "syntax='proto3'; message M { int32 a=1; int32 b=2; }", "{'a':1,'b':2}")
         try table.add(.protobuf, "syntax='proto3'; message M { int64 z=1; int32 b=3; }", "{'z':3,'b':4}")
         try table.add(.protobuf, "syntax='proto3'; message N { int32 n=1; int32 a=2; }", "{'n':5,'a':6}")
-        try table.expect(["{'a':1,'b':2}", "{'a':3,'b_2':4}", "{'n':5,'a':6}"])
-        #expect(table.outline == "a:long b:int b_2:int n:int")
+        try table.expect(["{'a':1,'b':2}", "{'a':3,'b':4}", "{'n':5,'a':6}"])
+        #expect(table.outline == "a:long b:int n:int")
+    }
+
+    @Test("renumbered fields keep their columns", arguments: [TableColumns.Mapping.first, .second])
+    func renumbered(mapping: TableColumns.Mapping) throws {
+        let table = TestTable(mapping)
+        let rows = ["{'nickname':'n','city':'c','email':'e'}", "{'city':'d','email':'f'}", "{'city':'g','phone':'p'}"]
+        let fields = ["nickname=1; string city=2; string email=3", "city=1; string email=2", "city=1; string phone=3"]
+        for (list, row) in zip(fields, rows) {
+            try table.add(.protobuf, "syntax='proto3'; message Value { string \(list); }", row)
+        }
+        _ = try table.translate()
+        let type: String = mapping == .first ? "" : "_kafka_type:string "
+        #expect(table.outline == type + "nickname:string city:string email:string phone:string")
+        try table.expect(rows.map { "{'_kafka_type':'Value',\($0.dropFirst())" })
+    }
+
+    @Test("renumbered fields keep the columns that release 0.4.0 has added") func renumberedLater() throws {
+        var nodes: [ColumnNode] = []
+        for (index, name) in ["nickname", "city", "email"].enumerated() {
+            let keys = [ColumnNode.Key("M", number: index + 1), ColumnNode.Key(name)]
+            nodes.append(ColumnNode(name: name, form: .primitive(.string), keys: keys))
+        }
+        var stored = TableColumns(mapping: .first)
+        stored.add(RowShape(nodes: nodes))
+        let table = TestTable(continuing: stored)
+        let row = "{'city':'c','email':'e'}"
+        try table.add(.protobuf, "syntax='proto3'; message M { string city=1; string email=2; }", row)
+        try table.expect([row])
+        #expect(table.columns == stored)
     }
 
     @Test("names that are reserved or differ only in case get a suffix") func names() throws {
@@ -56,7 +86,7 @@ struct TableColumnsTests {
         var bytes: [UInt8] = [1, 2, 0, 2, 24, 2, 97, 12, 2, 0xAF, 0x63, 0xDC, 0x4C, 0x86, 0x01, 0xEC, 0x8C, 0, 0]
         #expect(table.columns.encoded == bytes)
         var damaged: [[UInt8]] = bytes.indices.map { Array(bytes[..<$0]) }
-        bytes[0] = 2
+        bytes[0] = 3
         damaged.append(bytes)
         for other in damaged {
             #expect(throws: SchemaError(.invalidData, "")) { try TableColumns(encoded: other) }

@@ -12,9 +12,13 @@ final class TestTable {
     var hasOnePartition = false
     var placeholder: String?
     var unframed = SchemaLookup.bytes
-    private(set) var columns = TableColumns()
+    private(set) var columns: TableColumns
     private(set) var schemas: [AnySchema] = []
     private var records: [(key: ByteSlice?, value: ByteSlice?, headers: [RecordHeader])] = []
+
+    init(_ mapping: TableColumns.Mapping = .first) { self.columns = TableColumns(mapping: mapping) }
+
+    init(continuing columns: TableColumns) { self.columns = columns }
 
     /// The columns of the values, as in `a:int b:list(element:string)`.
     var outline: String { Self.outline(of: Array(self.columns.fields.dropFirst(8))) }
@@ -53,7 +57,8 @@ final class TestTable {
         while true {
             let translator = try RowTranslator(
                 columns: self.columns, mode: self.mode, values: self.values, bytesMax: bytesMax,
-                hasOnePartition: self.hasOnePartition, placeholder: self.placeholder, lookup: { self.lookUp($0) })
+                hasOnePartition: self.hasOnePartition, placeholder: self.placeholder, lookup: { self.lookUp($0) },
+                keyLookup: { self.lookUp($0) })
             let stop = try translator.append(batch, partition: 3, from: start, scratch: scratch)
             guard case .needsColumns(let shape)? = stop?.cause else { return (translator, stop) }
             let isNew = added.insert(shape).inserted

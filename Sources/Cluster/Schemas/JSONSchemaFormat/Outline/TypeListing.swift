@@ -57,7 +57,9 @@ struct TypeListing {
 
     private mutating func valueType(of parts: [Subschema]) -> ValueType {
         if let connect = parts.compactMap(\.connectType).first {
-            return ValueType(connect.valueKind(precision: nil) ?? .json)
+            var type = ValueType(connect.valueKind(precision: nil) ?? .json)
+            if connect == .variableScaleDecimal { type.refinedKind = .plainNumeric }
+            return type
         }
         switch parts.reduce(Types.all, { $0.intersection($1.allowedTypes) }).subtracting(.null) {
         case Types.boolean: return ValueType(.boolean)
@@ -69,6 +71,10 @@ struct TypeListing {
             let format: String? = parts.compactMap { $0.json["format"]?.string }.first
             if format == "date" { type.kind = .date }
             if format == "date-time" { type.kind = .instant(.microseconds) }
+            if parts.contains(where: { $0.json["connect.type"]?.string == "bytes" }) { type.refinedKind = .bytes }
+            if parts.contains(where: { $0.json["title"]?.string == LogicalType.zonedTimestampName }) {
+                type.refinedKind = .instant(.microseconds)
+            }
             type.isText = true
             return type
         case Types.array where parts.allSatisfy({ $0.rules.plain.arrays.prefix.isEmpty }):

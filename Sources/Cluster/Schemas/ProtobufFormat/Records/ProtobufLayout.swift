@@ -121,6 +121,10 @@ package final class ProtobufLayout {
             return self.types[index].kind == kind ? index : self.add(ValueType(.json))
         }
         let index = self.add(ValueType(kind))
+        // Connect's converter declares Debezium's type within the message that uses it.
+        if index > 0, message.name.hasSuffix(".VariableScaleDecimal"), message.fields.shape == "int32 bytes" {
+            self.types[index].refinedKind = .plainNumeric
+        }
         self.indexes[ObjectIdentifier(message)] = index
         self.unlisted.append((index, message))
         return index

@@ -137,6 +137,9 @@ package final class Column {
         self.index(of: row, in: self.own).map { self.values.value(at: $0) }
     }
 
+    /// Whether a row has a value in a column at the top level.
+    package func isSet(inRow row: Int) -> Bool { !self.own.range(within: row..<(row + 1)).isEmpty }
+
     /// Like `value(row:)` for a string, a binary or a fixed. The memory is valid until the buffer changes.
     package func bytes(row: Int) -> UnsafeRawBufferPointer? {
         self.index(of: row, in: self.own).map { self.values.bytes(at: $0) }

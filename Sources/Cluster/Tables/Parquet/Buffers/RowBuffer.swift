@@ -94,6 +94,18 @@ package final class RowBuffer {
         self.append(from: source, runs: runs)
     }
 
+    /// Adds a row whose columns come from several buffers. `source` gets the id of each column at the top level, and
+    /// returns nil for null. The field must be the same in the other buffer.
+    package func appendRow(from source: (Int32) -> (buffer: RowBuffer, row: Int)?) {
+        precondition(!self.root.isRowOpen)
+        self.root.owners = Owners(count: self.root.count + 1)
+        for column in self.columns {
+            guard let (buffer, row) = source(column.field.id) else { continue }
+            precondition(buffer !== self && row >= 0 && row < buffer.rowCount)
+            column.append(from: buffer, within: [row..<(row + 1)])
+        }
+    }
+
     /// The caller has checked that the fields of `source` fit.
     func append(from source: RowBuffer, runs: [Range<Int>]) {
         precondition(source !== self && !self.root.isRowOpen)

@@ -28,6 +28,9 @@ struct ColumnNode: Hashable, Sendable {
     struct Key: Hashable, Sendable {
         let digest: UInt64
         let number: Int32
+
+        /// Marks a column that Apus has named, so that no field of a schema matches it.
+        static let ownNumber: Int32 = -1
     }
 
     /// With all descendants.

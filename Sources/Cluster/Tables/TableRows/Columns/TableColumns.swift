@@ -9,9 +9,16 @@ package struct TableColumns: Hashable, Sendable {
     /// The id of `_kafka_overflow`; zero while every field has a column.
     private(set) var overflowID: Int32 = 0
     private var nodes: [ColumnNode] = []
+    let mapping: Mapping
 
-    /// The version of the rules that map types to columns, and of the encoding.
-    package static let mappingVersion: Int8 = 1
+    /// The rules that map types to columns. A table keeps those that it was created with. The raw value is also the version
+    /// of the encoding.
+    package enum Mapping: Int8, Sendable {
+        /// Of release 0.4.0, which reads no other.
+        case first = 1
+        /// Adds `_kafka_type`, `_kafka_decoded_key`, `ValueType.refinedKind` and inline schemas. A time of day is a long.
+        case second
+    }
 
     /// The columns that Iceberg's readers add to a table.
     private static let reservedNames: Set<String> = [
@@ -19,12 +26,12 @@ package struct TableColumns: Hashable, Sendable {
         "_change_type", "_change_ordinal", "_commit_snapshot_id",
     ]
 
-    package init() {}
+    package init(mapping: Mapping = .second) { self.mapping = mapping }
 
     /// - Throws: `invalidData` if the bytes are damaged or of a newer version.
     package init(encoded: [UInt8]) throws(SchemaError) {
-        self = try Self.decode(encoded) { reader -> TableColumns in
-            var columns = TableColumns()
+        self = try Self.decode(encoded) { mapping, reader -> TableColumns in
+            var columns = TableColumns(mapping: mapping)
             columns.schemaID = Int32(try reader.number(in: 0...1_000_000))
             columns.overflowID = try reader.readVarint()
             columns.nodes = try ColumnNode.read(from: &reader, count: 0...ColumnNode.countMax)
@@ -39,7 +46,7 @@ package struct TableColumns: Hashable, Sendable {
 
     package var encoded: [UInt8] {
         var writer = ByteWriter()
-        writer.writeInt8(Self.mappingVersion)
+        writer.writeInt8(self.mapping.rawValue)
         writer.writeVarint(self.schemaID)
         writer.writeVarint(self.overflowID)
         ColumnNode.write(self.nodes, to: &writer)
@@ -71,16 +78,16 @@ package struct TableColumns: Hashable, Sendable {
         return copy == self ? nodes : nil
     }
 
-    fileprivate static func decode<Value>(_ bytes: [UInt8], _ read: (inout ByteReader) throws -> Value)
+    fileprivate static func decode<Value>(_ bytes: [UInt8], _ read: (Mapping, inout ByteReader) throws -> Value)
         throws(SchemaError) -> Value
     {
         var reader = ByteReader(ByteSlice(bytes))
         do {
             let version = try reader.readInt8()
-            guard version == Self.mappingVersion else {
+            guard let mapping = Mapping(rawValue: version) else {
                 throw SchemaError(.invalidData, "they have version \(version); upgrade this broker")
             }
-            let value = try read(&reader)
+            let value = try read(mapping, &reader)
             try reader.expectEnd()
             return value
         } catch {
@@ -118,7 +125,9 @@ package struct TableColumns: Hashable, Sendable {
         for index in fields.indices {
             if matches[index] == nil, fields[index].count <= self.room {
                 var column = self.newColumn(for: fields[index])
-                if taken.contains(column.name.caseless) || (isTop && column.name.caseless.hasPrefix("_kafka_")) {
+                let isOwn = fields[index].keys[0].number == ColumnNode.Key.ownNumber
+                let isReserved: Bool = isTop && !isOwn && column.name.caseless.hasPrefix("_kafka_")
+                if isReserved || taken.contains(column.name.caseless) {
                     column.name = Self.suffixed(column.name, avoiding: taken.union(wanted))
                 }
                 taken.insert(column.name.caseless)
@@ -176,9 +185,6 @@ package struct TableColumns: Hashable, Sendable {
             for (position, column) in columns.enumerated() where !isTaken[position] {
                 let candidates: [Int] = column.keys.flatMap { key -> [Int] in byKey[key] ?? [] }
                 for index in candidates where matches[index] == nil && column.fits(fields[index]) {
-                    // Within one Protobuf message, another number is another field, even under the same name.
-                    let message = fields[index].keys[0].digest
-                    if isAlias, column.keys.contains(where: { $0.number != 0 && $0.digest == message }) { continue }
                     matches[index] = position
                     isTaken[position] = true
                     break
@@ -217,12 +223,13 @@ package struct RowShape: Hashable, Sendable {
 
     /// - Throws: `invalidData` if the bytes are damaged or of a newer version.
     package init(encoded: [UInt8]) throws(SchemaError) {
-        self.nodes = try TableColumns.decode(encoded) { try ColumnNode.read(from: &$0, count: 0...RowShape.fieldsMax) }
+        self.nodes = try TableColumns.decode(encoded) { try ColumnNode.read(from: &$1, count: 0...RowShape.fieldsMax) }
     }
 
     package var encoded: [UInt8] {
         var writer = ByteWriter()
-        writer.writeInt8(TableColumns.mappingVersion)
+        // The leader has applied the mapping, so a coordinator of any release can add the shape.
+        writer.writeInt8(TableColumns.Mapping.first.rawValue)
         ColumnNode.write(self.nodes, to: &writer)
         return writer.finish().array
     }

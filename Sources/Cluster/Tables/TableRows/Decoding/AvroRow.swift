@@ -36,6 +36,11 @@ final class AvroRow {
     /// It does not call itself, so that a field of a simple type needs no call.
     @inline(__always)
     private func value(_ step: Step, _ reader: inout PayloadReader, _ tally: inout RowTally) throws {
+        do { try self.set(step, &reader, &tally) } catch { try step.tolerate(error, &tally) }
+    }
+
+    @inline(__always)
+    private func set(_ step: Step, _ reader: inout PayloadReader, _ tally: inout RowTally) throws {
         switch step.kind {
         case .null: break
         case .boolean: try step.set(boolean: reader.boolean())
@@ -44,6 +49,8 @@ final class AvroRow {
         case .float: try step.set(float: reader.float())
         case .double: try step.set(double: reader.double())
         case .string, .bytes: try step.set(bytes: Self.bytes(size: step.type.size, &reader))
+        case .decimal where step.isRefined: try self.json(step, &reader, &tally)
+        case .instant where step.isRefined: try step.set(dateTime: Array(reader.sizedBytes()))
         case .decimal: try step.set(unscaled: Self.bytes(size: step.type.size, &reader))
         case .time(let unit), .instant(let unit), .localInstant(let unit): try step.set(time: reader.long(), unit)
         case .list, .map: try self.elements(step, &reader, &tally)

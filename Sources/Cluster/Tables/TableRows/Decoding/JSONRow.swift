@@ -41,7 +41,11 @@ enum JSONRow {
                 try Self.value(step.children[1], &reader, &tally)
             }
         default:
-            do { try Self.scalar(step, &reader, &tally) } catch { throw RowFault.of(error) }
+            do {
+                do { try Self.scalar(step, &reader, &tally) } catch { try step.tolerate(error, &tally) }
+            } catch {
+                throw RowFault.of(error)
+            }
         }
     }
 
@@ -51,10 +55,19 @@ enum JSONRow {
         case .boolean: try step.set(boolean: reader.boolean())
         case .long: try step.set(long: Self.integer(&reader))
         case .string: try reader.stringBytes().withUnsafeBytes { try step.set(bytes: $0) }
+        case .bytes:
+            guard let bytes = Base64.decode(try reader.stringBytes()) else { throw RowFault("expected Base64") }
+            try bytes.withUnsafeBytes { try step.set(bytes: $0) }
+        case .double where isString:
+            // Connect writes NaN and the infinities as text.
+            guard let number = Double(try reader.string()), !number.isFinite else {
+                throw RowFault("the schema expects a JSON number")
+            }
+            step.set(double: number)
         case .double:
             let digits = try reader.number()
             guard let number = Double(digits), number.isFinite else {
-                throw RowFault("the number is too large for a double")
+                throw RowFault("the number is too large for a double", isMisfit: true)
             }
             // A double rounds long integers, which are often ids.
             if number.magnitude >= 0x1p53, !digits.utf8.contains(where: { ".eE".utf8.contains($0) }) {
@@ -62,25 +75,23 @@ enum JSONRow {
             }
             step.set(double: number)
         case .date where step.type.isText:
-            guard let date = CivilDate(try reader.string()) else { throw RowFault("expected a date like 2026-11-21") }
-            try step.set(int: date.days)
-        case .instant where step.type.isText:
-            guard let time = LogicalValue.microseconds(ofDateTime: try reader.stringBytes()) else {
-                throw RowFault("expected a time like 2026-11-21T10:00:00Z")
+            guard let date = CivilDate(try reader.string()) else {
+                throw RowFault("expected a date like 2026-11-21", isMisfit: true)
             }
-            step.set(long: time)
+            try step.set(int: date.days)
+        case .instant where step.type.isText: try step.set(dateTime: reader.stringBytes())
         case .date: try step.set(int: Self.integer(&reader))
         case .time(let unit), .instant(let unit), .localInstant(let unit):
             try step.set(time: Self.integer(&reader), unit)
-        case .decimal where isString:
+        case .decimal where isString && !step.isRefined:
             guard let bytes = Base64.decode(try reader.stringBytes()), !bytes.isEmpty else {
                 throw RowFault("expected a decimal as a number or in Base64")
             }
             try bytes.withUnsafeBytes { try step.set(unscaled: $0) }
-        case .decimal: try step.set(json: Array(reader.number().utf8), &tally)
-        case .text:
+        case .decimal where !step.isRefined: try step.set(json: Array(reader.number().utf8), &tally)
+        case .decimal, .text:
             guard let number = JSONSchema.number(ofVariableScale: try reader.raw()) else {
-                throw RowFault("expected a decimal with a scale and a value")
+                throw RowFault("expected a decimal with a scale and a value of at most 128 bytes", isMisfit: true)
             }
             try step.set(json: number, &tally)
         default: try reader.raw().withUnsafeBytes { try step.set(bytes: $0) }
@@ -92,7 +103,7 @@ enum JSONRow {
         let digits = try reader.number()
         if let integer = Int64(digits) { return integer }
         guard let bytes = try ExactNumber(digits).unscaledBytes(scale: 0, precision: 19), bytes.count <= 8 else {
-            throw RowFault("\(digits.excerpt) is not an integer of 64 bits")
+            throw RowFault("\(digits.excerpt) is not an integer of 64 bits", isMisfit: true)
         }
         var integer = Int64(Int8(bitPattern: bytes[0]))
         for byte in bytes.dropFirst() { integer = integer << 8 | Int64(byte) }

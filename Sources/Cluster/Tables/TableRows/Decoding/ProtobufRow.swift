@@ -29,6 +29,10 @@ struct ProtobufRow {
 
     /// - Parameter values: the elements of a list or a map, the parts of a message, or scalars of which the last counts.
     private mutating func value(_ values: ArraySlice<Value>, _ step: Step, _ tally: inout RowTally) throws {
+        do { try self.set(values, step, &tally) } catch { try step.tolerate(error, &tally) }
+    }
+
+    private mutating func set(_ values: ArraySlice<Value>, _ step: Step, _ tally: inout RowTally) throws {
         let rule = self.layout.rules[step.member.source]
         let last = values.last ?? rule.defaultValue
         switch step.kind {
@@ -41,6 +45,7 @@ struct ProtobufRow {
         case .string, .bytes: try step.set(bytes: last.content)
         case .enumeration: try step.set(text: rule.symbol(of: last), &tally)
         case .record, .optional, .instant: try self.message(values, step, &tally)
+        case .decimal where step.isRefined: try self.message(values, step, &tally)
         case .map: try self.map(values, step, &tally)
         case .null, .date, .time, .localInstant, .union: preconditionFailure("Protobuf has no \(step.kind)")
         case .decimal, .text, .json:
@@ -57,7 +62,7 @@ struct ProtobufRow {
         }
     }
 
-    /// Reads a message, a wrapper, a timestamp or the entry of a map.
+    /// Reads a message, a wrapper, a timestamp, a decimal of Debezium or the entry of a map.
     private mutating func message(_ parts: ArraySlice<Value>, _ step: Step, _ tally: inout RowTally) throws {
         defer { Self.clear(step) }
         try self.collect(parts, step, &tally)
@@ -65,9 +70,15 @@ struct ProtobufRow {
             let seconds = self.integer(of: step.children[0])
             let nanos = self.integer(of: step.children[1])
             guard Self.timestampSeconds.contains(seconds), nanos >= 0, nanos < 1_000_000_000 else {
-                throw RowFault("the timestamp is out of range")
+                throw RowFault("the timestamp is out of range", isMisfit: true)
             }
             return step.set(long: seconds * 1_000_000 + nanos / 1000)
+        }
+        if step.isRefined {
+            let unscaled: Value = step.children[1].occurrences.last ?? Value()
+            var writer = JSONWriter()
+            LogicalValue.decimal(unscaled.content, scale: Int(self.integer(of: step.children[0]))).write(to: &writer)
+            return try step.set(json: writer.bytes, &tally)
         }
         let isRecord = step.kind == .record
         if isRecord { step.open() }

@@ -4,10 +4,15 @@ import Schemas
 /// Why a value does not decode. The description goes into `_kafka_error`.
 struct RowFault: JSONFailure, CustomStringConvertible {
     private let cause: String
+    /// Whether a valid value was read to its end, and only does not fit its column. The rest of the record still decodes.
+    private(set) var isMisfit = false
     /// The innermost name comes first.
     private var path: [String] = []
 
-    init(_ cause: String) { self.cause = cause }
+    init(_ cause: String, isMisfit: Bool = false) {
+        self.cause = cause
+        self.isMisfit = isMisfit
+    }
 
     init(fault: JSONFault) {
         if case .otherKind(let expected) = fault.cause {
@@ -46,6 +51,8 @@ struct RowTally {
     var needsRawValue = false
     /// The text of `_kafka_error`.
     var reason: String?
+    /// The columns that are null in place of Debezium's placeholder.
+    var unchanged: [ColumnField] = []
 
     /// A row must fit into a file together with a full buffer.
     static let bytesMax = 40 << 20

@@ -6,8 +6,10 @@ import Wire
 final class Step {
     let member: ValueType.Member
     let type: ValueType
-    /// That of the type, or `json` where the tree of steps ends early.
+    /// That of the type, its refined one, or `json` where the tree of steps ends early.
     let kind: ValueType.Kind
+    let isRefined: Bool
+    private let mapping: TableColumns.Mapping
     /// For each member of the type.
     let children: [Step]
     /// The number of steps, with all descendants.
@@ -28,10 +30,15 @@ final class Step {
     private static let nameBytesMax = 128
     private static let microsecondsPerDay: Int64 = 86_400_000_000
 
-    init(_ member: ValueType.Member, type: ValueType, kind: ValueType.Kind, children: [Step]) {
+    init(
+        _ member: ValueType.Member, type: ValueType, kind: ValueType.Kind, mapping: TableColumns.Mapping,
+        children: [Step] = []
+    ) {
         self.member = member
         self.type = type
         self.kind = kind
+        self.isRefined = kind == type.refinedKind
+        self.mapping = mapping
         self.children = children
         self.uncountedChildren = children.map { Unmanaged.passUnretained($0) }
         self.count = children.reduce(1) { $0 + $1.count }
@@ -49,6 +56,12 @@ final class Step {
     var node: ColumnNode {
         var keys = [ColumnNode.Key(self.member.identity, number: self.member.number)]
         for alias in self.member.aliases.prefix(ColumnNode.keysMax - 1) { keys.append(ColumnNode.Key(alias)) }
+        // In Protobuf, the name decides, because Connect's converter numbers the fields anew for each schema. The first
+        // mapping also follows a renamed field by its number, except in Debezium's rows.
+        if self.member.number > 0 {
+            let followsNumber: Bool = self.mapping == .first && !self.member.identity.hasSuffix("Value")
+            keys = followsNumber ? [keys[1], keys[0]] : [keys[1]]
+        }
         let target = self.target
         return ColumnNode(name: self.columnName, form: target.form, keys: keys, children: target.parts.map(\.node))
     }
@@ -64,7 +77,7 @@ final class Step {
     }
 
     /// The children that need columns.
-    private var parts: [Step] {
+    var parts: [Step] {
         switch self.kind {
         case .record, .list, .map: self.children
         case .union: self.children.filter { $0.kind != .null }
@@ -94,7 +107,8 @@ final class Step {
         case .null, .string, .enumeration, .text: return .primitive(.string)
         case .decimal(let precision, let scale): return .primitive(.decimal(precision: precision, scale: scale))
         case .date: return .primitive(.date)
-        case .time(let unit): return .primitive(unit == .nanoseconds ? .long : .time)
+        // Spark reads no table with a column of the type `time`.
+        case .time(let unit): return .primitive(unit == .nanoseconds || self.mapping != .first ? .long : .time)
         case .instant(let unit): return .primitive(unit == .nanoseconds ? .long : .timestamptz)
         case .localInstant(let unit): return .primitive(unit == .nanoseconds ? .long : .timestamp)
         case .json, .optional: return .json
@@ -121,6 +135,14 @@ final class Step {
         try self.uncountedColumn?._withUnsafeGuaranteedRef(body)
     }
 
+    /// Leaves the column null if the error says that only its value does not fit. Throws any other error again.
+    @inline(never)
+    func tolerate(_ error: any Error, _ tally: inout RowTally) throws {
+        guard let fault = error as? RowFault, fault.isMisfit else { throw error }
+        guard let column = self.column, tally.reason == nil else { return }
+        tally.reason = fault.inside(member: column.field.name).description
+    }
+
     func open() {
         self.wasOpened = true
         self.withColumn { $0.open() }
@@ -141,10 +163,18 @@ final class Step {
 
     func set(double: Double) { self.withColumn { $0.setDouble(double) } }
 
-    func set(unscaled: UnsafeRawBufferPointer) throws { try self.column?.setDecimal(bigEndian: unscaled) }
+    func set(unscaled: UnsafeRawBufferPointer) throws {
+        do {
+            try self.column?.setDecimal(bigEndian: unscaled)
+        } catch {
+            throw RowFault("the decimal has more digits than its column", isMisfit: true)
+        }
+    }
 
     func set(int: Int64) throws {
-        guard let value = Int32(exactly: int) else { throw RowFault("\(int) does not fit into 32 bits") }
+        guard let value = Int32(exactly: int) else {
+            throw RowFault("\(int) does not fit into 32 bits", isMisfit: self.kind == .date)
+        }
         self.withColumn { $0.setInt(value) }
     }
 
@@ -163,13 +193,22 @@ final class Step {
 
     /// Sets a time or an instant. Nanoseconds stay a plain number.
     func set(time: Int64, _ unit: LogicalValue.Unit) throws {
-        guard self.column != nil else { return }
         let (value, overflows) = time.multipliedReportingOverflow(by: unit == .milliseconds ? 1000 : 1)
-        guard !overflows else { throw RowFault("the time \(time) does not fit into 64 bits as microseconds") }
-        if case .time = self.kind, unit != .nanoseconds, !(0..<Self.microsecondsPerDay).contains(value) {
-            throw RowFault("the time \(time) is not within a day")
+        guard !overflows else { throw RowFault("the time \(time) exceeds 64 bits as microseconds", isMisfit: true) }
+        if case .time = self.kind, !(0..<Self.microsecondsPerDay).contains(value), self.column?.field.type == .time {
+            throw RowFault("the time \(time) is not within a day", isMisfit: true)
         }
         self.set(long: value)
+    }
+
+    /// Sets an instant from a text of ISO 8601.
+    func set(dateTime text: [UInt8]) throws {
+        guard self.column != nil else { return }
+        guard let time = LogicalValue.microseconds(ofDateTime: text) else {
+            let shown = String(decoding: text, as: UTF8.self).excerpt
+            throw RowFault("'\(shown)' is not a time like 2026-11-21T10:00:00Z", isMisfit: true)
+        }
+        self.set(long: time)
     }
 
     /// Sets a decimal, a text or JSON from one valid JSON value.
@@ -178,7 +217,10 @@ final class Step {
         if case .decimal(let precision, let scale) = self.kind {
             guard case .number(let digits) = try ExactJSON(json, else: .invalidData),
                 let bytes = try ExactNumber(digits).unscaledBytes(scale: Int32(scale), precision: precision)
-            else { throw RowFault("the value does not fit into \(precision) digits with \(scale) after the point") }
+            else {
+                let shown = String(decoding: json, as: UTF8.self).excerpt
+                throw RowFault("\(shown) exceeds \(precision) digits with \(scale) after the point", isMisfit: true)
+            }
             try bytes.withUnsafeBytes { try self.set(unscaled: $0) }
         } else if self.kind == .text, let text = try ExactJSON(json, else: .invalidData).string {
             self.column?.setString(text)
@@ -191,6 +233,7 @@ final class Step {
 /// Unfolds the types of a schema into a tree. Recursive, empty, deep and excess types end it as JSON.
 struct StepBuilder {
     private let types: [ValueType]
+    private let mapping: TableColumns.Mapping
     private var enclosing: [Int] = []
     private var columnsLeft = ColumnNode.countMax
 
@@ -202,20 +245,24 @@ struct StepBuilder {
         case column
     }
 
-    init(types: [ValueType]) { self.types = types }
+    init(types: [ValueType], mapping: TableColumns.Mapping) {
+        self.types = types
+        self.mapping = mapping
+    }
 
     /// - Parameter depth: the number of columns around it.
     mutating func step(for member: ValueType.Member, as role: Role, depth: Int = 0) -> Step {
         let type = self.types[member.type]
+        let kind: ValueType.Kind = self.mapping == .first ? type.kind : (type.refinedKind ?? type.kind)
         var childDepth = depth
-        switch type.kind {
+        switch kind {
         case .record where role != .column: self.columnsLeft -= type.members.count
         case .record, .union, .list, .map:
             // All members are counted before any is unfolded, so a large type cannot displace the fields after it.
             let count = type.members.count + (role == .column ? 0 : 1)
             guard count > 0, count <= self.columnsLeft, depth + 1 < ColumnNode.depthMax,
                 !self.enclosing.contains(member.type)
-            else { return Step(member, type: type, kind: .json, children: []) }
+            else { return Step(member, type: type, kind: .json, mapping: self.mapping) }
             self.columnsLeft -= count
             childDepth += 1
         default: break
@@ -224,13 +271,13 @@ struct StepBuilder {
         var children: [Step] = []
         for child in type.members {
             if role == .envelope, type.kind == .record, child.name == "after" {
-                var builder = StepBuilder(types: self.types)
+                var builder = StepBuilder(types: self.types, mapping: self.mapping)
                 children.append(builder.step(for: child, as: .row))
             } else {
                 children.append(self.step(for: child, as: type.kind == .optional ? role : .column, depth: childDepth))
             }
         }
         self.enclosing.removeLast()
-        return Step(member, type: type, kind: type.kind, children: children)
+        return Step(member, type: type, kind: kind, mapping: self.mapping, children: children)
     }
 }

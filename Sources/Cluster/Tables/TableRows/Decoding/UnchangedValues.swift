@@ -71,17 +71,13 @@ struct UnchangedValues {
         }
     }
 
-    /// Replaces the placeholders of the open row with null. Returns the row's `_kafka_error` if there were any.
-    func clear() -> String? {
-        var names: [String] = []
+    /// Replaces the placeholders of the open row with null, and returns their columns.
+    func clear() -> [ColumnField] {
+        var fields: [ColumnField] = []
         for (column, leaf) in self.candidates where self.placeholder.matches(leaf.encodedInOpenRow) {
             column.setNull()
-            names.append(column.field.name)
+            fields.append(column.field)
         }
-        guard !names.isEmpty else { return nil }
-        return """
-            null replaces the unchanged values that Debezium did not send: \(names.joined(separator: ", ")); \
-            set REPLICA IDENTITY FULL on the source table, or let Debezium reselect these columns
-            """
+        return fields
     }
 }
