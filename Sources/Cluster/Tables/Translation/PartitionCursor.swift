@@ -124,6 +124,11 @@ package struct PartitionCursor: Sendable {
 
     package var isAtEnd: Bool { self.unverified == nil && self.offset >= self.endOffset }
 
+    /// Whether the round has passed a gap that may have had the tombstone of a row that the table has.
+    ///
+    /// A log does not record what compaction has removed, so the gap of a replaced value counts too.
+    package var mayLackDeletes: Bool { self.log.isKeyed && self.compactedCount > 0 && (self.start?.offset ?? 0) > 0 }
+
     /// What to propose; nil if the position stays and nothing is lost.
     package var range: TableRange? {
         guard self.unverified == nil else { return nil }

@@ -9,6 +9,7 @@ package import Core
 /// | a record that needs a schema or columns | get them, and translate the rest of the chunk |
 /// | a problem of one partition | go on with the next partition |
 /// | a disk, store or registry that does not respond | commit what was read |
+/// | a gap that may have had tombstones | stop without a commit, so that later rounds find the same gap |
 package struct TranslationRound: Sendable {
     package enum Event: Sendable {
         case began
@@ -44,6 +45,7 @@ package struct TranslationRound: Sendable {
         case readRegistry
         case addColumns(RowShape)
         case commit
+        case stop(cause: String)
     }
 
     /// A mirror's schema may arrive after its records. When one is missing, all records that the log has then wait together.
@@ -124,6 +126,10 @@ package struct TranslationRound: Sendable {
                 self.index += 1
             }
             return self.read(cursors)
+        case .translated where self.index < cursors.count && cursors[self.index].mayLackDeletes:
+            return .stop(
+                cause: "compaction may have removed tombstones of partition \(cursor.partition) before the table had "
+                    + "read them, so it must be built again; run 'apus tables rebuild'")
         case .translated(.end, _):
             // Without a batch, the rest is a gap that compaction has left.
             if cursors[self.index].offset <= self.readOffset { self.index += 1 }

@@ -100,6 +100,7 @@ final class RoundDriver: @unchecked Sendable {
         case .readRegistry: self.readRegistry()
         case .addColumns(let shape): self.addColumns(for: shape)
         case .commit: try self.putFiles()
+        case .stop(let cause): self.job.end(.failed, cause: cause)
         }
     }
 

@@ -61,6 +61,22 @@ struct TranslationRoundTests {
         #expect(bench.round.outcome == .done)
     }
 
+    @Test("a gap stops a keyed table that has rows, and no other", arguments: [false, true], [0, 2] as [Int64])
+    func lostTombstones(isKeyed: Bool, start: Int64) {
+        var bench = Bench()
+        var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(10), epochEnds: [:])
+        log.isKeyed = isKeyed
+        bench.cursors[0] = PartitionCursor(0, from: TablePosition(offset: Offset(start), epoch: 1), to: 10, in: log)
+        bench.cursors[0].advance(to: 4, epoch: 1, foundCount: 4 - start)
+        bench.expect(.translated(.end), .read(index: 0))
+        bench.cursors[0].advance(to: 10, epoch: 1, foundCount: 5)
+        let cause =
+            "compaction may have removed tombstones of partition 0 before the table had read them, so it must be "
+            + "built again; run 'apus tables rebuild'"
+        let expected: TranslationRound.Step = isKeyed && start > 0 ? .stop(cause: cause) : .read(index: 1)
+        bench.expect(.translated(.end), expected)
+    }
+
     @Test("a problem of one partition does not stop the others") func problems() {
         let cases: [(event: TranslationRound.Event, cause: String)] = [
             (.readRefused(.corruptMessage), "offset 0 of partition 0 cannot be read"),
