@@ -184,15 +184,6 @@ struct TableCoordinatorTests {
         #expect(bench.remark == nil)
     }
 
-    @Test("a table that the store has lost begins at offset 0, so that its leaders report what is gone")
-    func lostTable() throws {
-        let bench = try TableBench()
-        try bench.commit()
-        bench.objects = [:]
-        try bench.elect()
-        #expect(try bench.state().positions[0] == TablePosition(offset: 0, epoch: .unknown))
-    }
-
     @Test("a table without a topic and a record stays only after a restore", arguments: [false, true])
     func lostTopic(isRestored: Bool) throws {
         let bench = try TableBench()

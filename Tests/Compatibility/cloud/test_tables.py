@@ -59,8 +59,12 @@ def test_a_table_has_each_record_once_after_a_kill(apus, tmp_path):
         # A round that began before the coordinator was back may have failed. The table is then "waiting" until a later report.
         wait_until(lambda: listed() == ["shop.orders", "append", "current", "0"], 20, f"the table is current; see {tmp_path}")
         assert {"Table:      topics.shop_orders", "Rows:       3"} <= set(shell.run("tables describe -t shop.orders").stdout.splitlines())
+        assert "Note:       1 row with an error; the first: " in shell.run("tables describe -t shop.orders").stdout
+        sample = api("GET", "tables/shop.orders/rows")
+        place = sample["columns"].index({"name": "id", "type": "long"})
+        assert {row[place] for row in sample["rows"]} == {"1", "7", None}
         assert "has no table" in shell.error("tables describe -t __apus_tables")
-        assert "Build a table again" in shell.error("configs set --topic shop.orders apus.table=upsert")
+        assert "apus tables rebuild" in shell.error("configs set --topic shop.orders apus.table=upsert")
         gauges = {"rows": 3, "files": len(files), "bytes": sum(file["file_size_in_bytes"] for file in files), "lag_records": 0,
                   "waiting": 0, "skipped_records": 0}
         wait_until(lambda: {name: node.metric(f'apus_table_{name}{{topic="shop.orders"}}') for name in gauges} == gauges,

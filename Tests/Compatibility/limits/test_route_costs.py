@@ -163,8 +163,9 @@ def prepare(node, route):
         route.example = dict.fromkeys(["id", "schema"], route.usual["schema_id"])
     elif "/tokens/" in route.template:
         route.example = {"id": alice("POST", "tokens", {})["id"]}
-    elif route.id == "getTable":
+    elif route.id in ("getTable", "sampleTable", "rebuildTable"):
         alice("PATCH", "configs", {"set": {"apus.table": "append"}}, type="topic", name="alice.t")
+        wait_until(lambda: alice.request("GET", "tables/alice.t/rows")[0] == 200, 60, "the table is loaded")
     elif route.id == "deleteSilence":
         route.example = {"id": alice("POST", "alerts/silences", {"rule": "alice.rule", "duration_seconds": 600})["id"]}
     elif route.id == "deleteMirror":

@@ -412,7 +412,7 @@ COMMANDS = {
     "kubernetes": {"test": "produceRecord"},
     "connect": {"up": "setConnectCluster", "down": "deleteConnectCluster"},
     "roles": {"add": "changeRole", "delete": "deleteRole", "list": "listRoles", "remove": "changeRole"},
-    "tables": {"describe": "getTable", "list": "listTables"},
+    "tables": {"describe": "getTable", "list": "listTables", "rebuild": "rebuildTable"},
     "leaders": {"elect": "electLeaders", "losses": "listLosses"},
     "log-dirs": {"cordon": "cordonLogDir", "describe": "listLogDirs", "empty": "emptyLogDir", "move": "moveReplicas",
                  "uncordon": "uncordonLogDir"},

@@ -100,7 +100,8 @@ struct RouteWalkTests {
     private static let obstacles = [
         "getClientMetrics": 404, "getDecommission": 404, "getKafkaReassignment": 404, "drainZone": 400, "addVoter": 400,
         "removeVoter": 400, "unregisterController": 400, "answerMirrorPeer": 409, "getTable": 404, "undeleteTopic": 404,
-        "emptyLogDir": 400, "decommissionBrokers": 400, "unregisterBroker": 400,
+        "emptyLogDir": 400, "decommissionBrokers": 400, "unregisterBroker": 400, "sampleTable": 404,
+        "rebuildTable": 404,
         "getSignOn": 404, "signOn": 404, "beginDeviceLogin": 404, "getLoginToken": 404, "revokeLogin": 404,
     ]
 

@@ -105,6 +105,31 @@ struct TableRouteTests {
         }
     }
 
+    @Test("rows need Read, a rebuild needs AlterConfigs, and one that loses rows needs a confirmation")
+    func rebuild() throws {
+        try APICluster.run(Self.store) { api in
+            try self.addTable("t", api)
+            try api.allow("acme", "READ TOPIC t")
+            try api.allow("bob", "DESCRIBE TOPIC t")
+            try api.play(
+                #"""
+                acme: GET tables/t/rows -> 200 columns.name~_kafka_offset; columns.type~timestamptz
+                bob: GET tables/t/rows -> 403
+                acme: POST tables/t/rebuild {} -> 403
+                POST tables/t/rebuild {} -> 204
+                until GET tables/t -> 200 rows=2; state=current
+                POST topics/t/delete-records {"before_offset":1} -> 200
+                POST tables/t/rebuild {} -> 409 message~loses those rows
+                GET tables/t -> 200 rows=2; state=current
+                POST tables/t/rebuild {"force":true} -> 204
+                until GET tables/t -> 200 rows=1; state=current
+                PATCH configs?type=topic&name=t {"set":{"apus.table":"off"}} -> 204
+                until POST tables/t/rebuild {"force":true} -> 409 message~is off
+                acme: GET tables/t/rows -> 200
+                """#)
+        }
+    }
+
     private func checkRanges(_ access: Access, _ api: APICluster) throws {
         let whole = try self.read(access, api)
         try api.expect(whole, "200 format-version=2")

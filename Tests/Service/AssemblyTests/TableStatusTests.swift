@@ -77,6 +77,26 @@ struct TableStatusTests {
         #expect(values(at: 3_601_000) == [])
     }
 
+    @Test("errors are a finding for an hour, and for as long as most rows have one")
+    func errors() {
+        var summary = TableSummary(
+            topic: .zero, metadata: TableKey(table: .zero, kind: .metadata, generation: 1, id: .zero), positions: [:],
+            rowCount: 10, byteCount: 0, fileCount: 0, snapshotCount: 1, committedAt: 0, skippedCount: 0,
+            divergedCount: 0)
+        summary.lastErrorAt = 1000
+        func values(errorCount: Int64, at time: Timestamp) -> [String] {
+            summary.errorCount = errorCount
+            let table = TableStatus(
+                topic: "t", config: TableConfig(["apus.table": "append"]), summary: summary, cause: nil, leaders: [1],
+                reports: [1: TableProgress(lagRecords: 0, lag: .zero, cause: nil)])
+            return TableStatus.observations(of: [table], at: time, pace: Self.pace).map(\.value)
+        }
+        #expect(values(errorCount: 1, at: 3_600_999) == ["the table has an error in 1 of 10 rows"])
+        #expect(values(errorCount: 0, at: 3_600_999) == [])
+        #expect(values(errorCount: 5, at: 3_601_000) == [])
+        #expect(values(errorCount: 6, at: 3_601_000) == ["the table has an error in 6 of 10 rows"])
+    }
+
     @Test("a loss is a finding for an hour, and many waiting tables share one")
     func findings() {
         let current = [self.status(seconds: 0)]

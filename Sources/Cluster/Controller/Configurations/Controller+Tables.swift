@@ -33,7 +33,7 @@ extension Controller {
                 .invalidConfig,
                 "\(topic) has apus.table=\(before.mode.rawValue), and the mode of a table cannot change. "
                     + "Set apus.table=off first. Unless the table was created with \(after.mode.rawValue), you must then "
-                    + "rebuild it: see 'Build a table again' in docs/use/tables.md."
+                    + "run 'apus tables rebuild'."
             )
         }
         if after.isKeyed, let terms = new[TableConfig.partitionKey], terms.trimmed != TableConfig.keyedPartitioning {

@@ -54,7 +54,7 @@ package enum LogicalValue {
     }
 
     /// Nil if the value is outside the range of its type.
-    var text: String? {
+    package var text: String? {
         switch self {
         case .decimal(let bytes, let scale): return Self.text(ofDecimal: bytes, scale: scale)
         case .date: return self.point?.dateText

@@ -40,9 +40,7 @@ struct MergePlanner: Sendable {
         let choices = partitions.values.compactMap { Self.choose(from: $0, in: content) }
         guard let files = choices.max(by: { ($0.count, $1[0].key) < ($1.count, $0[0].key) }) else { return nil }
         for file in files { self.leases[file.key] = now + Self.leaseTime }
-        return TableMerge(
-            generation: content.key.generation, location: content.metadata.location, columns: content.ledger.columns,
-            files: files + files.compactMap { content.deleteFile(of: $0.key) })
+        return content.merge(of: files)
     }
 
     /// Whether a third of the rows are deleted.

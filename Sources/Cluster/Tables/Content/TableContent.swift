@@ -27,6 +27,8 @@ struct TableContent: Sendable {
         var manifest: TableKey?
         /// The timestamp of the newest row; nil if a row has none.
         var lastTime: Timestamp?
+        /// The rows with `_kafka_error`, also deleted ones.
+        var errorCount: Int64 = 0
 
         /// The partition of the topic, in a keyed table.
         var owner: PartitionIndex? {
@@ -45,6 +47,9 @@ struct TableContent: Sendable {
         let column = KafkaColumn.timestamp.rawValue
         if file.key.kind == .rows, file.statistics.contains(where: { $0.fieldID == column && $0.nullCount == 0 }) {
             entry.lastTime = file.longBounds(of: column).map { Timestamp($0.upperBound / 1000) }
+        }
+        if let errors = file.statistics.first(where: { $0.fieldID == KafkaColumn.error.rawValue }) {
+            entry.errorCount = file.rowCount - errors.nullCount
         }
         self.files[file.key] = entry
         if let target = file.referencedFile { self.deletes[target] = file.key }
@@ -74,15 +79,41 @@ struct TableContent: Sendable {
             spec: self.metadata.spec, positions: self.ledger.positions, files: files.sorted { $0.key < $1.key })
     }
 
+    /// The newest data files, and then their delete files.
+    var sample: TableMerge {
+        let entries: [File] = self.files.values.filter { $0.file.key.kind == .rows }
+        let newest: [File] = entries.sorted { ($0.sequenceNumber, $0.file.key) > ($1.sequenceNumber, $1.file.key) }
+        return self.merge(of: newest.prefix(TableMerge.sampleCount).map { $0.file })
+    }
+
+    func merge(of files: [TableFile]) -> TableMerge {
+        TableMerge(
+            generation: self.key.generation, location: self.metadata.location, columns: self.ledger.columns,
+            files: files + files.compactMap { self.deleteFile(of: $0.key) })
+    }
+
+    /// See `TableSummary.errorCount`.
+    var errorCount: Int64 {
+        var count: Int64 = 0
+        for (key, entry) in self.files where entry.errorCount > 0 {
+            let deletedCount: Int64 = self.deleteFile(of: key)?.rowCount ?? 0
+            count += min(entry.errorCount, entry.file.rowCount - deletedCount)
+        }
+        return count
+    }
+
     var summary: TableSummary {
         let files = self.files.values.map { $0.file }
         return TableSummary(
-            topic: TopicID(self.key.table), metadata: self.key, positions: self.ledger.positions.mapValues(\.brief),
+            topic: TopicID(self.key.table), metadata: self.ledger.rebuild?.former ?? self.key,
+            positions: self.ledger.positions.mapValues(\.brief),
             rowCount: Self.rowCount(of: files), byteCount: files.reduce(Int64(0)) { $0.addingClamped($1.byteCount) },
             fileCount: files.count, snapshotCount: self.metadata.snapshots.count,
             committedAt: Timestamp(self.metadata.currentSnapshot?.timestampMs ?? self.metadata.updatedMs),
             skippedCount: self.ledger.skippedCount, divergedCount: self.ledger.divergedCount,
-            lostAt: self.ledger.lostAt, keysMovedAt: self.ledger.keysMovedAt, doubtedAt: self.ledger.doubtedAt)
+            lostAt: self.ledger.lostAt, keysMovedAt: self.ledger.keysMovedAt, doubtedAt: self.ledger.doubtedAt,
+            rebuiltKey: self.ledger.rebuild == nil ? nil : self.key.description, errorCount: self.errorCount,
+            firstError: self.ledger.firstError, lastErrorAt: self.ledger.lastErrorAt)
     }
 
     /// The rows of the data files, less those of the delete files.
@@ -109,6 +140,11 @@ package struct TableLedger: Equatable, Sendable {
     var keysMovedAt: Timestamp?
     /// See `TableSummary.doubtedAt`.
     var doubtedAt: Timestamp?
+    /// Nil unless readers still get a former table.
+    var rebuild: TableRebuild?
+    /// See `TableSummary.firstError`.
+    var firstError: String?
+    var lastErrorAt: Timestamp?
 
     /// Its value is the payload in Base64.
     static let property = "apus.state"

@@ -33,11 +33,16 @@ struct TableDraft {
         guard proposal.generation == self.content.key.generation else { throw TableRefusal.stale }
         try self.check(proposal.ranges, of: topic)
         try self.checkFiles(of: proposal)
+        var ledger = self.content.ledger
+        if let rebuild = ledger.rebuild { ledger.rebuild = try rebuild.advanced(by: proposal.ranges, of: topic) }
+        if let error = proposal.firstError {
+            if ledger.firstError == nil || self.content.errorCount == 0 { ledger.firstError = error }
+            ledger.lastErrorAt = time
+        }
         self.isMerge = proposal.ranges.isEmpty
         for key in proposal.removed { self.remove(key) }
         for file in proposal.added { self.content.insert(file, sequenceNumber: 0, manifest: nil) }
         self.added += proposal.added
-        var ledger = self.content.ledger
         for range in proposal.ranges {
             ledger.positions[range.partition] = range.end
             ledger.skippedCount = ledger.skippedCount.addingClamped(range.skippedCount)

@@ -42,6 +42,10 @@ extension TableSummary: ReportPart {
         self.lostAt = try Timestamp?(from: &reader)
         self.keysMovedAt = try Timestamp?(from: &reader)
         self.doubtedAt = try reader.tagged("TableSummary.0", or: nil as Timestamp?)
+        self.rebuiltKey = try reader.tagged("TableSummary.1", or: nil as String?)
+        self.errorCount = try reader.tagged("TableSummary.2", or: 0 as Int64)
+        self.firstError = try reader.tagged("TableSummary.3", or: nil as String?)
+        self.lastErrorAt = try reader.tagged("TableSummary.4", or: nil as Timestamp?)
     }
     package func encode(into writer: inout PartWriter) {
         (self.topic as TopicID).encode(into: &writer)
@@ -57,6 +61,10 @@ extension TableSummary: ReportPart {
         (self.lostAt as Timestamp?).encode(into: &writer)
         (self.keysMovedAt as Timestamp?).encode(into: &writer)
         writer.put(self.doubtedAt as Timestamp?, tagged: "TableSummary.0")
+        writer.put(self.rebuiltKey as String?, tagged: "TableSummary.1")
+        writer.put(self.errorCount as Int64, tagged: "TableSummary.2")
+        writer.put(self.firstError as String?, tagged: "TableSummary.3")
+        writer.put(self.lastErrorAt as Timestamp?, tagged: "TableSummary.4")
     }
 }
 
@@ -120,6 +128,9 @@ extension TableLedger: ReportPart {
         self.firstPartitionCount = try Int64(from: &reader)
         self.keysMovedAt = try Timestamp?(from: &reader)
         self.doubtedAt = try reader.tagged("TableLedger.0", or: nil as Timestamp?)
+        self.rebuild = try reader.tagged("TableLedger.1", or: nil as TableRebuild?)
+        self.firstError = try reader.tagged("TableLedger.2", or: nil as String?)
+        self.lastErrorAt = try reader.tagged("TableLedger.3", or: nil as Timestamp?)
     }
     package func encode(into writer: inout PartWriter) {
         (self.mode as String).encode(into: &writer)
@@ -132,6 +143,22 @@ extension TableLedger: ReportPart {
         (self.firstPartitionCount as Int64).encode(into: &writer)
         (self.keysMovedAt as Timestamp?).encode(into: &writer)
         writer.put(self.doubtedAt as Timestamp?, tagged: "TableLedger.0")
+        writer.put(self.rebuild as TableRebuild?, tagged: "TableLedger.1")
+        writer.put(self.firstError as String?, tagged: "TableLedger.2")
+        writer.put(self.lastErrorAt as Timestamp?, tagged: "TableLedger.3")
+    }
+}
+
+extension TableRebuild: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.former = try reader.text() as TableKey
+        self.ends = try reader.positions() as [PartitionIndex:TablePosition]
+        self.acceptsLoss = try Bool(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        writer.put(text: self.former as TableKey)
+        writer.put(positions: self.ends as [PartitionIndex:TablePosition])
+        (self.acceptsLoss as Bool).encode(into: &writer)
     }
 }
 
@@ -198,6 +225,12 @@ extension TableRequest.Action: ReportPart {
         case 2:
             let broker = try NodeID(from: &reader)
             self = .merge(broker)
+        case 3:
+            let ends = try reader.positions() as [PartitionIndex:TablePosition]
+            let acceptsLoss = try Bool(from: &reader)
+            self = .rebuild(ends: ends, acceptsLoss: acceptsLoss)
+        case 4:
+            self = .sample
         default: throw reader.unknownLayout
         }
     }
@@ -213,6 +246,12 @@ extension TableRequest.Action: ReportPart {
         case let .merge(broker):
             (2 as Int8).encode(into: &writer)
             (broker as NodeID).encode(into: &writer)
+        case let .rebuild(ends: ends, acceptsLoss: acceptsLoss):
+            (3 as Int8).encode(into: &writer)
+            writer.put(positions: ends as [PartitionIndex:TablePosition])
+            (acceptsLoss as Bool).encode(into: &writer)
+        case .sample:
+            (4 as Int8).encode(into: &writer)
         }
     }
 }
@@ -223,12 +262,14 @@ extension TableProposal: ReportPart {
         self.ranges = try [TableRange](from: &reader)
         self.added = try reader.files() as [TableFile]
         self.removed = try reader.keys() as [TableKey]
+        self.firstError = try reader.tagged("TableProposal.0", or: nil as String?)
     }
     package func encode(into writer: inout PartWriter) {
         (self.generation as Int64).encode(into: &writer)
         (self.ranges as [TableRange]).encode(into: &writer)
         writer.put(files: self.added as [TableFile])
         writer.put(keys: self.removed as [TableKey])
+        writer.put(self.firstError as String?, tagged: "TableProposal.0")
     }
 }
 
@@ -243,6 +284,8 @@ extension TableRange: ReportPart {
         self.hasMovedKeys = try Bool(from: &reader)
         self.doubtedCount = try reader.tagged("TableRange.0", or: 0 as Int64)
         self.isCut = try reader.tagged("TableRange.1", or: false as Bool)
+        self.isAtLogEnd = try reader.tagged("TableRange.2", or: false as Bool)
+        self.lacksOldRecords = try reader.tagged("TableRange.3", or: false as Bool)
     }
     package func encode(into writer: inout PartWriter) {
         (self.partition as PartitionIndex).encode(into: &writer)
@@ -254,6 +297,8 @@ extension TableRange: ReportPart {
         (self.hasMovedKeys as Bool).encode(into: &writer)
         writer.put(self.doubtedCount as Int64, tagged: "TableRange.0")
         writer.put(self.isCut as Bool, tagged: "TableRange.1")
+        writer.put(self.isAtLogEnd as Bool, tagged: "TableRange.2")
+        writer.put(self.lacksOldRecords as Bool, tagged: "TableRange.3")
     }
 }
 

@@ -23,10 +23,12 @@ package struct TableMetadata: Hashable, Sendable {
     private static let specCountMax = 100
 
     /// Creates a table without partitions and snapshots.
-    package init(id: KafkaUUID, location: TableLocation, fields: [ColumnField], timestampMs: Int64) {
+    package init(
+        id: KafkaUUID, location: TableLocation, fields: [ColumnField], timestampMs: Int64, schemaID: Int32 = 0
+    ) {
         self.id = id
         self.location = location
-        self.schemas = [TableSchema(id: 0, fields: fields)]
+        self.schemas = [TableSchema(id: schemaID, fields: fields)]
         self.specs = [.unpartitioned]
         self.updatedMs = max(0, timestampMs)
         self.lastColumnID = self.schema.types.keys.max() ?? 0

@@ -33,6 +33,12 @@ package struct TableSchema: Hashable, Sendable {
         return types
     }
 
+    /// Iceberg's name of a type, without the fields of a nested one.
+    package static func name(of type: ColumnType) -> String {
+        let json = Self.json(of: type)
+        return json.string ?? json["type"]?.string ?? ""
+    }
+
     static func json(of type: ColumnType) -> JSONValue {
         switch type {
         case .boolean: .string("boolean")

@@ -9,6 +9,7 @@ import Wire
 /// | closed | loading | the topic exists, and the pause after a failure has passed |
 /// | loading | committing, closed | the table was read or is new; or it cannot be read |
 /// | open | committing | proposals, new columns, a config, retention, or a new generation is due |
+/// | loading, open | committing | a rebuild was requested, also of a table that cannot be read |
 /// | committing | open | its record is committed |
 /// | closed, open | doubting | the metadata lacks the topic, also in its bin |
 /// | doubting | closed, dropping | after a look, the metadata has the topic, or still lacks it |
@@ -30,6 +31,8 @@ struct TableKeeper: Sendable {
     private var oldestTime: Timestamp?
     private var remark: String?
     private var queue: [(call: CallID, action: TableRequest.Action)] = []
+    /// It is not in the queue, because the causes that stop rounds do not stop it.
+    private var rebuild: (call: CallID, ends: [PartitionIndex: TablePosition], acceptsLoss: Bool)?
     private var pending: (isAppend: Bool, since: Instant)?
     private var merges = MergePlanner()
     private var slowJobs = SlowJobs()
@@ -121,22 +124,29 @@ struct TableKeeper: Sendable {
     private var doubt: String? {
         guard self.content?.ledger.doubtedAt != nil else { return nil }
         return "after a second recovery or restore, Apus cannot tell whether the topic has the records that the table "
-            + "has read; if two recoveries of one quorum have both served the topic, build the table again"
+            + "has read; if two recoveries of one quorum have both served the topic, run 'apus tables rebuild'"
     }
 
     /// Commits continue, because queries that skip these files still work, and retention may drop them.
     private var damage: String? {
         guard let key = self.missing.first(where: { self.content?.files[$0] != nil }) else { return nil }
-        return "the object store lacks \(key), so queries fail; restore it from a copy, or build the table again"
+        return "the object store lacks \(key), so queries fail; restore it from a copy, or run 'apus tables rebuild'"
     }
 
     // MARK: - Events
 
     mutating func receive(_ action: TableRequest.Action, call: CallID, _ context: TableContext) {
-        guard self.queue.count < Self.queueCountMax else {
-            return self.effects.append(.respond(call, .refused(.unavailable("too many commits of the table wait"))))
+        switch action {
+        case .sample: self.effects.append(.respond(call, .merge(self.content?.sample)))
+        case .rebuild(let ends, let acceptsLoss):
+            guard self.rebuild == nil else { return self.refuse(call, "another rebuild is about to begin") }
+            self.rebuild = (call: call, ends: ends, acceptsLoss: acceptsLoss)
+            if case .closed = self.phase { self.phase = .closed(retry: nil) }
+        case .state, .propose, .merge:
+            let hasRoom: Bool = self.queue.count < Self.queueCountMax
+            guard hasRoom else { return self.refuse(call, "too many commits of the table wait") }
+            self.queue.append((call, action))
         }
-        self.queue.append((call, action))
         self.advance(context)
     }
 
@@ -158,6 +168,10 @@ struct TableKeeper: Sendable {
 
     /// Answers what can be answered, and starts what is due.
     mutating func advance(_ context: TableContext) {
+        if let call = self.rebuild?.call, self.isErased || self.activeTopic(context) == nil {
+            self.rebuild = nil
+            self.refuse(call, "the coordinator does not know that the table is on")
+        }
         guard let topic = context.image.topic(id: self.topic) else { return self.advanceDrop(context) }
         self.hasSeenTopic = true
         let config = context.image.tableConfig(ofTopic: topic.name)
@@ -168,6 +182,9 @@ struct TableKeeper: Sendable {
         case .closed(let retry):
             if let retry, context.now < retry.due { return }
             if self.sweep == nil { self.load(context) }
+        case .open(let content) where self.rebuild != nil:
+            guard self.sweep == nil else { return }
+            self.create(topic, after: content.key.generation, number: content.key.number, context)
         case .open(let content):
             if !config.isOn { self.slowJobs = SlowJobs() }
             if let due = self.renewal, due <= context.now, self.sweep == nil,
@@ -187,8 +204,7 @@ struct TableKeeper: Sendable {
     private func cause(_ config: TableConfig, now: Instant) -> String? {
         if case .closed(let retry?) = self.phase { return retry.cause }
         if let mode = self.content?.ledger.mode, config.isOn, config.mode.rawValue != mode {
-            return
-                "the table was created with apus.table=\(mode) and keeps its mode; set apus.table=off, and then \(mode)"
+            return "the table was created with apus.table=\(mode); to change its mode, run 'apus tables rebuild'"
         }
         guard let pending = self.pending, now - pending.since >= Self.patience else { return nil }
         return pending.isAppend
@@ -212,15 +228,24 @@ struct TableKeeper: Sendable {
             + "\(InternalTopic.tables) more memory, or shorten apus.table.retention.ms of large tables"
     }
 
+    /// Nil unless its table is on.
+    private func activeTopic(_ context: TableContext) -> TopicImage? {
+        guard let topic = context.image.topic(id: self.topic) else { return nil }
+        return context.image.tableConfig(ofTopic: topic.name).isOn ? topic : nil
+    }
+
+    private mutating func refuse(_ call: CallID, _ cause: String) {
+        self.effects.append(.respond(call, .refused(.unavailable(cause))))
+    }
+
     private mutating func refuseAll(_ cause: String) {
-        for request in self.queue { self.effects.append(.respond(request.call, .refused(.unavailable(cause)))) }
-        self.queue = []
+        for request in exchange(&self.queue, with: []) { self.refuse(request.call, cause) }
     }
 
     private mutating func answerReads(_ content: TableContent, _ topic: TopicImage, _ context: TableContext) {
         for request in exchange(&self.queue, with: []) {
             if case .state = request.action, let cause = self.reachedLimit(content, context) {
-                self.effects.append(.respond(request.call, .refused(.unavailable(cause))))
+                self.refuse(request.call, cause)
                 continue
             }
             switch request.action {
@@ -230,7 +255,7 @@ struct TableKeeper: Sendable {
             case .merge(let broker):
                 let merge = self.merges.next(in: content, of: topic, for: broker, now: context.now)
                 self.effects.append(.respond(request.call, .merge(merge)))
-            case .state, .propose: self.queue.append(request)
+            case .state, .propose, .rebuild, .sample: self.queue.append(request)
             }
         }
     }
@@ -251,7 +276,7 @@ struct TableKeeper: Sendable {
             mayBeOutdated =
                 epoch < context.image.lossReports.lastElection(of: TopicIDPartition(topicID: log.id, partition: 0))
         }
-        let loader = TableLoader(recorded: self.record?.summary?.metadata, mayBeOutdated: mayBeOutdated)
+        let loader = TableLoader(recorded: self.record?.summary?.newest, mayBeOutdated: mayBeOutdated)
         self.perform(.announce, as: .loading(loader), now: context.now)
     }
 
@@ -259,29 +284,45 @@ struct TableKeeper: Sendable {
         var loader = loader
         switch loader.completed(outcome) {
         case .perform(let step): self.perform(step, as: .loading(loader), now: context.now)
-        case .failed(let cause): self.close(cause, now: context.now)
+        case .failed(let cause):
+            guard self.rebuild != nil, let topic = self.activeTopic(context) else {
+                return self.close(cause, now: context.now)
+            }
+            self.create(topic, after: loader.generation, number: loader.number, context)
         case .loaded(let content, let warning):
             if let warning { self.effects.append(.warn(self.topic, warning)) }
             self.renew(content, context)
         case .empty:
-            let config = context.image.topic(id: self.topic).map { context.image.tableConfig(ofTopic: $0.name) }
-            guard let config, config.isOn else { return self.erase(now: context.now) }
-            var ledger = TableLedger(
-                mode: config.mode.rawValue, partitionBy: config.partitionBy, columns: TableColumns())
-            ledger.firstPartitionCount = Int64(context.image.topic(id: self.topic)?.partitions.count ?? 0)
-            if let lost = self.record?.summary {
-                // The leaders then report the offsets before their log start as skipped.
-                ledger.positions = lost.positions.mapValues { _ in TablePosition(offset: 0, epoch: .unknown) }
-                self.effects.append(.warn(self.topic, "the store has lost the table; building it again from the topic"))
+            guard let topic = self.activeTopic(context) else { return self.erase(now: context.now) }
+            guard self.record?.summary == nil || self.rebuild != nil else {
+                let cause = "the object store has lost the table; restore its files, or run 'apus tables rebuild'"
+                return self.close(cause, now: context.now)
             }
-            let key = TableKey(
-                table: self.topic.uuid, kind: .metadata, generation: loader.generation, number: loader.number, id: .zero
-            )
-            let metadata = TableMetadata(
-                id: key.table, location: context.location, fields: ledger.columns.fields,
-                timestampMs: context.time.rawValue)
-            self.renew(TableContent(key: key, metadata: metadata, ledger: ledger), context)
+            self.create(topic, after: loader.generation, number: loader.number, context)
         }
+    }
+
+    /// Commits an empty table in a new generation, so that no proposal for a former table is taken.
+    private mutating func create(_ topic: TopicImage, after generation: Int64, number: Int64, _ context: TableContext) {
+        let config = context.image.tableConfig(ofTopic: topic.name)
+        var ledger = TableLedger(mode: config.mode.rawValue, partitionBy: config.partitionBy, columns: TableColumns())
+        ledger.firstPartitionCount = Int64(topic.partitions.count)
+        let request = self.rebuild.take()
+        if let request, let former = self.record?.summary {
+            let ends = request.ends.merging(former.positions) { $0.offset < $1.offset ? $1 : $0 }
+            ledger.rebuild = TableRebuild(former: former.metadata, ends: ends, acceptsLoss: request.acceptsLoss)
+        }
+        let key = TableKey(table: topic.id.uuid, kind: .metadata, generation: generation + 1, number: number, id: .zero)
+        // Readers cache a schema by its id. A commit adds at most one schema, so no former table has used this id.
+        let metadata = TableMetadata(
+            id: key.table, location: context.location, fields: ledger.columns.fields,
+            timestampMs: context.time.rawValue, schemaID: Int32(min(number, 1 << 29)))
+        // The sweep would run before the queries of its generation have ended.
+        self.nextSweep = nil
+        self.hasChanged = true
+        var calls: [Caller] = []
+        if let request { calls.append((request.call, [])) }
+        self.commit(TableDraft(TableContent(key: key, metadata: metadata, ledger: ledger)), calls: calls, context)
     }
 
     private mutating func close(_ cause: String, now: Instant) {
@@ -334,7 +375,7 @@ struct TableKeeper: Sendable {
             case .state(let shapes, let partitions):
                 for shape in shapes { draft.content.ledger.columns.add(shape) }
                 calls.append((request.call, partitions))
-            case .propose, .merge: self.queue.append(request)
+            case .propose, .merge, .rebuild, .sample: self.queue.append(request)
             }
         }
         guard !draft.isChanged else { return self.commit(draft, calls: calls, context) }

@@ -81,8 +81,8 @@ struct TableLoader: Sendable {
         guard let key = self.candidates.popLast() else {
             let fault = self.firstFault ?? "its metadata files are missing"
             return .failed(
-                cause: "the table cannot be read from the store: \(fault); restore the files, or delete the table's "
-                    + "folder to build it again from the topic")
+                cause: "the table cannot be read from the store: \(fault); restore the files, or run "
+                    + "'apus tables rebuild'")
         }
         self.phase = .metadata(key)
         return .perform(.get(key))

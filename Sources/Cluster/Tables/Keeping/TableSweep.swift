@@ -8,6 +8,8 @@ import Wire
 /// Transitions: listing -> reading (each list and manifest) -> looking -> deleting. A check has only one step.
 struct TableSweep: Sendable {
     private var generation = Int64.max
+    /// During a rebuild, the files up to this generation stay for the readers of the former table.
+    private var sparedGeneration: Int64 = -1
     private var named: Set<TableKey> = []
     private var unread: [TableKey] = []
     private(set) var garbage: [TableKey] = []
@@ -33,6 +35,7 @@ struct TableSweep: Sendable {
     init(keeping content: TableContent?) {
         guard let content else { return }
         self.generation = content.key.generation
+        self.sparedGeneration = content.ledger.rebuild?.former.generation ?? -1
         self.unread = content.metadata.snapshots.map { $0.manifestList }
         self.named = Set(content.files.keys).union(self.unread).union(content.manifests.map { $0.file.key })
     }
@@ -44,13 +47,14 @@ struct TableSweep: Sendable {
     }
 
     mutating func completed(_ outcome: TableStep.Outcome) -> Progress {
+        let keys: [TableKey] = outcome.keys.filter { $0.generation > self.sparedGeneration }
         switch self.phase {
         case .checking:
-            let unnamed = outcome.keys.filter { $0.generation <= self.generation && !self.named.contains($0) }
+            let unnamed = keys.filter { $0.generation <= self.generation && !self.named.contains($0) }
             // A sweep leaves two metadata files: the one that it was made from, and the current one.
             return .checked(hasGarbage: unnamed.count > 2 || unnamed.contains(where: { $0.kind != .metadata }))
         case .listing:
-            self.garbage = outcome.keys.filter { $0.generation < self.generation }
+            self.garbage = keys.filter { $0.generation < self.generation }
         case .reading(let key):
             guard let bytes = outcome.bytes else { return .unreadable(key) }
             do {

@@ -168,6 +168,9 @@ package struct PartitionCursor: Sendable {
             skippedCount: skippedCount, divergedCount: self.isCutExact ? 0 : self.divergedCount)
         proposed.isCut = self.cut != nil
         proposed.doubtedCount = self.doubtedCount ?? 0
+        proposed.isAtLogEnd = end.offset >= self.log.offsets.upperBound
+        let lacksVersions: Bool = !self.log.isKeyed && self.log.compactedEnd > 0
+        proposed.lacksOldRecords = self.start == nil && (self.log.offsets.lowerBound > 0 || lacksVersions)
         return proposed
     }
 

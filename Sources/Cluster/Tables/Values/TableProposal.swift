@@ -8,6 +8,8 @@ package struct TableProposal: Equatable, Sendable {
     package var ranges: [TableRange]
     package var added: [TableFile]
     package var removed: [TableKey]
+    /// The first `_kafka_error` of a round.
+    package var firstError: String?
 
     package init(generation: Int64, ranges: [TableRange] = [], added: [TableFile] = [], removed: [TableKey] = []) {
         self.generation = generation
@@ -124,6 +126,10 @@ package struct TableRange: Equatable, Sendable {
     package var doubtedCount: Int64 = 0
     /// Whether the proposal removes the rows of a `TableCut`.
     package var isCut = false
+    /// Whether the log has no records beyond `end`.
+    package var isAtLogEnd = false
+    /// Whether this is the first range, and the log has lost records from which an earlier table may have rows.
+    package var lacksOldRecords = false
 }
 
 /// Why a request to the coordinator has no result.

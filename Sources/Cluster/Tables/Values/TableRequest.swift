@@ -1,6 +1,6 @@
 package import Core
 
-/// What a partition leader asks of the coordinator.
+/// What a broker asks of the coordinator.
 package struct TableRequest: Equatable, Sendable {
     package var topic: TopicID
     package var action: Action
@@ -11,6 +11,10 @@ package struct TableRequest: Equatable, Sendable {
         case propose(TableProposal)
         /// Files for this broker to merge.
         case merge(NodeID)
+        /// The state of a new table, after its first commit. The arguments are those of `TableRebuild`.
+        case rebuild(ends: [PartitionIndex: TablePosition], acceptsLoss: Bool)
+        /// The newest files, in the form of a merge; nil if the table is not loaded.
+        case sample
     }
 
     package init(topic: TopicID, action: Action) {
@@ -46,4 +50,7 @@ package struct TableMerge: Equatable, Sendable {
     package var columns: TableColumns
     /// Data files of one table partition, oldest first, and then their delete files.
     package var files: [TableFile]
+
+    /// The rows of a sample, and so the most data files that it needs.
+    package static let sampleCount = 10
 }

@@ -3,7 +3,7 @@ package import Core
 /// What every broker knows about the last commit of a table.
 package struct TableSummary: Equatable, Sendable {
     package var topic: TopicID
-    /// The current metadata file.
+    /// The metadata file that readers get. During a rebuild, all other fields describe the new table.
     package var metadata: TableKey
     /// Only their `brief` parts.
     package var positions: [PartitionIndex: TablePosition]
@@ -23,6 +23,21 @@ package struct TableSummary: Equatable, Sendable {
     package var keysMovedAt: Timestamp?
     /// When a leader last could not tell whether its log has the records that the table has read.
     package var doubtedAt: Timestamp?
+    /// During a rebuild, the key of the new table's metadata file.
+    package var rebuiltKey: String?
+    /// The rows with `_kafka_error`. A deleted one may count until its file is merged.
+    package var errorCount: Int64 = 0
+    /// The first error since the table had none, and when the last one was committed. Both outlast their rows.
+    package var firstError: String?
+    package var lastErrorAt: Timestamp?
+
+    /// The metadata file of the last commit.
+    package var newest: TableKey { self.rebuiltKey.flatMap { TableKey($0) } ?? self.metadata }
+
+    /// Whether the table may have rows of records that truncated logs have lost.
+    package func outlivesLogs(endingAt ends: [PartitionIndex: TablePosition]) -> Bool {
+        self.divergedCount > 0 || self.positions.contains { $0.value.offset > (ends[$0.key]?.offset ?? 0) }
+    }
 }
 
 /// How far a table lags behind the partitions that one broker leads.

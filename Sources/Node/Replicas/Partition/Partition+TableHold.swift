@@ -6,8 +6,8 @@ import Replication
 extension Partition {
     func noteTablePosition(_ position: EpochEndOffset?) {
         self.withState { (state) -> Void in
-            // A cut has removed rows, whose records may be older than the hold.
-            if let former = state.tableHold.position, let position, position.endOffset < former.endOffset {
+            // A cut or a rebuild has removed rows, whose records may be older than the hold.
+            if let former = state.tableHold.position, (position?.endOffset ?? 0) < former.endOffset {
                 state.tableHold.restart()
             }
             state.tableHold.position = position

@@ -134,7 +134,8 @@ package final class TableService: NodeComponent {
         self.metadata.current.image.topic(named: InternalTopic.tables)?.partitions.first?.leader
     }
 
-    private func call(
+    /// Calls `done` once, on any thread.
+    package func call(
         _ action: TableRequest.Action, _ topic: TopicID, _ done: @escaping @Sendable (TableResponse) -> Void
     ) {
         self.send(.tableRequest, TableRequest(topic: topic, action: action).payload, timeout: .seconds(30)) {

@@ -15,6 +15,8 @@ final class RoundRows {
     private(set) var recordCount = 0
     /// The rows with `_kafka_error`.
     private(set) var errorCount = 0
+    /// The start of the first of these errors.
+    private(set) var firstError: String?
     private let output: OutputFiles
     private let hash: KeyHash?
     private let scratch = CompressionScratch()
@@ -32,6 +34,8 @@ final class RoundRows {
     private static let fileBytesMax = 24 << 20
     private static let groupCountMax = 16
     private static let keyCountMax = 500_000
+    /// Each commit repeats the first error.
+    private static let errorBytesMax = 500
     /// Growth moves at least half of all keys, so a sample of each row group finds it.
     private static let sampleCount = 64
     /// The table partitions of a row group. With fewer, a table with some hundred buckets would get a few rows in each commit.
@@ -168,7 +172,11 @@ final class RoundRows {
         for part in parts {
             self.recordCount += part.rows.count
             if self.translator.errorCount > 0 {
-                self.errorCount += part.rows.count(where: { self.column(.error).bytes(row: $0) != nil })
+                let errors: [UnsafeRawBufferPointer] = part.rows.compactMap { self.column(.error).bytes(row: $0) }
+                self.errorCount += errors.count
+                if self.firstError == nil, let first = errors.first {
+                    self.firstError = String(decoding: first.prefix(Self.errorBytesMax), as: UTF8.self)
+                }
             }
             guard let hash = self.hash else {
                 try self.output.write(buffer, rows: part.rows, to: part.partition)

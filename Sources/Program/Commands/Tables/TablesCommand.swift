@@ -8,12 +8,13 @@ enum TablesCommand {
     static var command: Command {
         Command(
             CommandDeclaration(
-                "tables", "Show the lag and the size of Iceberg tables.",
+                "tables", "Show and rebuild Iceberg tables.",
                 discussion: "A topic gets a table with: apus configs set --topic TOPIC apus.table=append",
                 examples: ["apus tables list", "apus tables describe --topic orders"]),
             subcommands: [
                 Command(self.listDeclaration) { try self.list($0, $1) },
                 Command(self.describeDeclaration) { try self.describe($0, $1) },
+                Command(self.rebuildDeclaration) { try self.rebuild($0, $1) },
             ])
     }
 
@@ -21,9 +22,14 @@ enum TablesCommand {
         "list", "List the tables, and why they wait.", options: RouteCall.options)
 
     private static let describeDeclaration = CommandDeclaration(
-        "describe", "Show the table of one topic.",
-        options: [OptionDeclaration("--topic", short: "-t", value: "TOPIC", required: true, "The topic.")]
-            + RouteCall.options)
+        "describe", "Show the table of one topic.", options: Self.topicOptions)
+
+    private static let rebuildDeclaration = CommandDeclaration(
+        "rebuild", "Build a table again from its topic. Readers keep the old one until the new one has caught up.",
+        options: Self.topicOptions + [OptionDeclaration.flag("--yes", "Also if the table would lose rows.")])
+
+    private static let topicOptions: [OptionDeclaration] =
+        [OptionDeclaration("--topic", short: "-t", value: "TOPIC", required: true, "The topic.")] + RouteCall.options
 
     private static let absence = "this broker has no tables; it must be one of Apus with apus.cloud.store"
     private static let pageSize = 1000
@@ -57,14 +63,26 @@ enum TablesCommand {
         return 0
     }
 
-    private static func describe(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+    private static func rebuild(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        _ = try self.request("POST", "/rebuild", body: ["force": JSONValue.boolean(parsed.has("--yes"))], parsed)
+        return try self.describe(parsed, terminal)
+    }
+
+    /// Calls a route below the table that `--topic` names.
+    private static func request(
+        _ method: String, _ path: String, body: KeyValuePairs<String, JSONValue>?, _ parsed: ParsedCommand
+    ) throws -> JSONValue {
         guard let topic = parsed.value("--topic"), !topic.isEmpty else {
             throw parsed.invalid("--topic", "the name of a topic")
         }
-        let table: JSONValue = try RouteCall.run(parsed) { session in
+        return try RouteCall.run(parsed) { session in
             let call = RouteCall(admin: session.admin, command: session.command, absence: Self.absence)
-            return try await call.json("GET", "/tables/\(topic.percentEncoded)")
+            return try await call.json(method, "/tables/\(topic.percentEncoded)\(path)", body: body)
         }
+    }
+
+    private static func describe(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let table = try self.request("GET", "", body: nil, parsed)
         var lines: [String] = [
             "Table:      \(table.shown("name"))", "Mode:       \(table.shown("mode"))",
             "State:      \(table.shown("state"))",
@@ -99,6 +117,10 @@ enum TablesCommand {
 
     private static func notes(of table: JSONValue) -> [String] {
         var notes: [String] = [table.shown("cause"), table.shown("remark")].filter { !$0.isEmpty }
+        if let count = Int(table.shown("error_rows")), count > 0 {
+            let first: String = table.text("first_error") == nil ? "" : "; the first: \(table.shown("first_error"))"
+            notes.append("\(AdminOutput.counted(count, "row")) with an error\(first)")
+        }
         if table.shown("skipped_records") != "0" {
             notes.append(
                 "deleted too early, or not applied: up to \(self.counted(table.shown("skipped_records"), "record"))")

@@ -1,3 +1,4 @@
+import API
 package import Core
 package import Inspection
 import Metadata
@@ -11,8 +12,8 @@ import Wire
 
 /// Joins what the coordinator has committed with the lag that the leaders know. Thread-safe.
 package final class TableMonitor: FindingSource {
-    package let checks = [TableStatus.lagCheck, TableStatus.lossCheck]
-    private let tables: TableService
+    package let checks = [TableStatus.lagCheck, TableStatus.lossCheck, TableStatus.errorCheck]
+    let tables: TableService
     private let metadata: PublishedMetadata
     private let calls: NodeCalls
     private let pace: Pace
@@ -65,6 +66,24 @@ package final class TableMonitor: FindingSource {
             status.remark = self.tables.remark(of: topic.id)
             return status
         }
+    }
+
+    /// Asks the coordinator. Throws 503 for a refusal.
+    func call(_ action: TableRequest.Action, about topic: TopicImage) async throws(APIError) -> TableResponse {
+        let stopped = TableResponse.refused(.unavailable("this broker stops"))
+        let response = await awaitCompletion(ifDropped: stopped) { self.tables.call(action, topic.id, $0) }
+        if case .refused(let refusal) = response { throw APIError.unavailable(refusal.description) }
+        return response
+    }
+
+    /// Reads a whole file. Throws 503 if the store fails or lacks it.
+    func read(_ key: TableKey, on loop: EventLoop) async throws(APIError) -> ByteSlice {
+        let stopped = Result<ByteSlice, ObjectStoreError>.failure(ObjectStoreError(.retriable, key: "", "it stops"))
+        let result = await awaitCompletion(ifDropped: stopped) { completion in
+            self.tables.store.get(key.description, lane: .tableReads, on: loop, completion: completion)
+        }
+        if case .success(let bytes) = result { return bytes }
+        throw APIError.unavailable("the object store does not deliver \(key); check it with 'apus cloud check'")
     }
 
     /// An inspection cannot wait, so it judges the responses to the previous one.

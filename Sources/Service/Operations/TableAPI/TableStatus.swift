@@ -6,7 +6,7 @@ package import Tables
 /// What operators see of one table.
 package struct TableStatus: Sendable {
     package enum State: String, CaseIterable, Sendable {
-        case starting, current, behind, waiting, off
+        case starting, current, behind, waiting, rebuilding, off
     }
 
     let topic: String
@@ -15,6 +15,8 @@ package struct TableStatus: Sendable {
     let summary: TableSummary?
     /// A part of the config that has no effect, or why its rows may be wrong.
     var remark: String?
+    /// Whether the caller may see the first error, which can quote a record.
+    var isReadable = false
     /// Why the table waits.
     package private(set) var cause: String?
     /// The sum over all leaders. Both are nil if the table is off, or if a leader has not reported.
@@ -24,6 +26,7 @@ package struct TableStatus: Sendable {
 
     static let lagCheck = "table-lag"
     static let lossCheck = "table-loss"
+    static let errorCheck = "table-errors"
     /// An outage of the store must not open a finding for each of a thousand tables.
     private static let findingCountMax = 20
 
@@ -62,6 +65,7 @@ package struct TableStatus: Sendable {
     package var state: State {
         guard self.config.isOn else { return .off }
         guard self.cause == nil else { return .waiting }
+        guard self.summary?.rebuiltKey == nil else { return .rebuilding }
         guard self.summary != nil, let lag = self.lag else { return .starting }
         return lag > self.config.lag + self.config.lag ? .behind : .current
     }
@@ -71,7 +75,8 @@ package struct TableStatus: Sendable {
     package static func observations(of tables: [TableStatus], at time: Timestamp, pace: Pace) -> [Observation] {
         let delays: [Observation] = tables.compactMap { $0.delay(pace: pace) }
         let losses: [Observation] = tables.compactMap { $0.loss(at: time, pace: pace) }
-        return Self.limited(delays) + Self.limited(losses)
+        let errors: [Observation] = tables.compactMap { $0.errors(at: time, pace: pace) }
+        return Self.limited(delays) + Self.limited(losses) + Self.limited(errors)
     }
 
     private static func limited(_ all: [Observation]) -> [Observation] {
@@ -136,7 +141,7 @@ package struct TableStatus: Sendable {
                 "After a second quorum recovery or restore, the last batch that the table had read is gone, changed or unreadable. "
                     + "Retention and compaction also do that, so Apus cannot tell whether the same offsets now have other records."
             )
-            remedies.append("If two recoveries of one quorum have both served the topic, build the table again.")
+            remedies.append("If two recoveries of one quorum have both served the topic, rebuild the table.")
         }
         if isRecent(summary.keysMovedAt) {
             values.append("may have two rows for a key")
@@ -153,6 +158,20 @@ package struct TableStatus: Sendable {
             Self.lossCheck, value: "the table \(values.joined(separator: ", and "))",
             cause: causes.joined(separator: " "),
             remedy: remedies.joined(separator: " "), after: .zero)
+    }
+
+    /// A few errors are a finding for an hour, because the rows of an append table stay.
+    private func errors(at time: Timestamp, pace: Pace) -> Observation? {
+        guard let summary = self.summary, summary.errorCount > 0, self.config.isOn else { return nil }
+        let since: Int64 = time.rawValue - pace.minutes(60).milliseconds
+        let isRecent: Bool = summary.lastErrorAt.map { $0.rawValue > since } ?? false
+        guard isRecent || summary.errorCount > summary.rowCount / 2 else { return nil }
+        let count = "\(Wording.digits(summary.errorCount)) of \(Wording.count(summary.rowCount, "row"))"
+        return self.observation(
+            Self.errorCheck, value: "the table has an error in \(count)",
+            cause: "Their records do not decode or do not fit. 'apus tables describe' shows the first error.",
+            remedy: "Correct the producer, the schema or apus.table.values, and then run 'apus tables rebuild'.",
+            after: .zero)
     }
 
     /// Never critical, because the owner of a topic can cause it.

@@ -21,6 +21,7 @@ import Testing
         var first = TableRange(partition: 0, leaderEpoch: 9, start: nil, end: self.at(7, -1))
         first.end.gapsEnd = 1
         first.end.epochMax = 9
+        first.lacksOldRecords = true
         #expect(self.open(nil, logStart: 7, [:]).range == first)
         #expect(self.open(first.end, logStart: 7, [:]).range == nil)
         #expect(self.open(self.at(8, 1), [1: self.at(10, 1)]).range == nil)
@@ -253,6 +254,15 @@ import Testing
         cursor.noteCompaction(upTo: compactedEnd)
         cursor.advance(to: end, epoch: 1, foundCount: 1)
         return cursor.range
+    }
+
+    @Test("a range tells a rebuild whether the log has all records, and whether it has more") func rebuilds() {
+        let whole = self.round(from: nil, to: 10, compactedEnd: 0)
+        let compacted = self.round(from: nil, to: 100, compactedEnd: 50)
+        let later = self.round(from: whole?.end, to: 20, compactedEnd: 10)
+        let ranges: [TableRange] = [whole, compacted, later].compactMap { $0 }
+        #expect(ranges.map { $0.lacksOldRecords } == [false, true, false])
+        #expect(ranges.map { $0.isAtLogEnd } == [false, true, false])
     }
 
     @Test("a backfill counts gaps only if compaction has advanced since it began") func backfillGaps() {

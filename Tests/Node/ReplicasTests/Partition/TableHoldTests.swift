@@ -119,6 +119,16 @@ struct TableHoldTests {
         #expect(starts == [0, 0])
     }
 
+    @Test("Old records wait again for a rebuilt table, which has no position yet")
+    func rebuild() throws {
+        self.commit(3)
+        for second in [0, 100] as [Int64] {
+            _ = self.partition.expireTableHold(now: self.start + Interval.seconds(second))
+        }
+        self.registry.noteTablePositions([:], of: self.partition.id.topicID)
+        #expect(try self.startAfterRetention() == 0)
+    }
+
     @Test("DeleteRecords frees the disk without waiting for the table")
     func deletion() throws {
         _ = self.partition.deleteRecords(before: 2)

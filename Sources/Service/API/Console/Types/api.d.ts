@@ -63,6 +63,7 @@ declare namespace API {
     "subjects/{subject}/versions/{version}/outline": SchemaOutline;
     "tables": TablePage;
     "tables/{topic}": Table;
+    "tables/{topic}/rows": TableSample;
     "throughput": Throughput;
     "tokens": TokenList;
     "topics": TopicPage;
@@ -1729,7 +1730,7 @@ declare namespace API {
     name: string;
     mode: "off" | "append" | "upsert" | "debezium";
     /** It is behind if its lag exceeds twice apus.table.lag.ms. */
-    state: "starting" | "current" | "behind" | "waiting" | "off";
+    state: "starting" | "current" | "behind" | "waiting" | "rebuilding" | "off";
     /** Why the table waits. */
     cause: string | null;
     /** A part of its config that has no effect, or why its rows may be wrong. */
@@ -1749,6 +1750,15 @@ declare namespace API {
     skipped_records: Int64;
     /** Lost offsets of the topic that the table cannot undo. */
     diverged_records: Int64;
+    /** Rows with _kafka_error. Replaced ones may count until a merge. */
+    error_rows: Int64;
+    /** Null without such rows, or without Read on the topic. */
+    first_error: string | null;
+  }
+
+  interface TableColumn {
+    name: string;
+    type: string;
   }
 
   interface TablePage {
@@ -1757,6 +1767,12 @@ declare namespace API {
     total: number;
     offset: number;
     limit: number;
+  }
+
+  interface TableSample {
+    columns: TableColumn[];
+    /** Up to ten, with the start of each column's value. */
+    rows: ((string | null)[])[];
   }
 
   interface Throughput {

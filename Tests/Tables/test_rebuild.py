@@ -1,0 +1,69 @@
+"""A table that is wrong says so, and a rebuild corrects it."""
+
+from lake import column, values
+from registries import avro
+from topics import set_config
+
+
+def rebuild(lake, topic, *options):
+    lake.shell.run(f"tables rebuild -t {topic}", *options)
+    lake.wait(topic, lambda: lake.status(topic).get("state") == "current", "the rebuild has ended")
+
+
+def test_upserts_stop_when_compaction_has_removed_a_tombstone(small_lake):
+    lake = small_lake
+    topic = lake.topic(1, {"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0",
+                           "delete.retention.ms": "0"}, mode="upsert")
+
+    def is_compacted():
+        lake.write(topic, [{"key": b"other", "value": b"x"}])
+        return b"deleted" not in {record.key() for record in lake.records(topic)}
+
+    lake.write(topic, [{"key": b"kept", "value": b"x"}, {"key": b"deleted", "value": b"x"}])
+    rows = lake.check_bytes(topic, is_keyed=True)
+    set_config(lake.admin, topic, apus_table="off")
+    lake.wait(topic, lambda: lake.status(topic).get("state") == "off", "the table is off")
+    lake.write(topic, [{"key": b"deleted", "value": None}])
+    lake.wait(topic, is_compacted, "the tombstone is removed")
+    set_config(lake.admin, topic, apus_table="upsert")
+    lake.wait(topic, lambda: "must be built again" in (lake.status(topic).get("cause") or ""), "the table stops")
+    assert lake.readers.rows(topic) == rows
+    rebuild(lake, topic)
+    assert column(lake.check_bytes(topic, is_keyed=True), "_kafka_key") == [b"kept", b"other"]
+
+
+def test_errors_are_a_finding_until_a_rebuild_decodes_their_records(small_lake):
+    lake, topic = small_lake, small_lake.topic()
+    lake.register(topic, avro("Order", id="long"))
+    # Values of Avro without a schema id.
+    lake.write(topic, [b"\x02", b"\x04"])
+    errors = column(lake.rows(topic), "_kafka_error")
+    status = lake.status(topic)
+    assert (status["error_rows"], status["first_error"]) == ("2", errors[0])
+    lake.await_finding(topic, "table-errors")
+    set_config(lake.admin, topic, apus_table_values="latest")
+    rebuild(lake, topic)
+    assert values(lake.rows(topic)) == [{"id": 1}, {"id": 2}]
+    status = lake.status(topic)
+    assert (status["error_rows"], status["first_error"]) == ("0", None)
+
+
+def test_a_rebuild_that_loses_rows_needs_a_confirmation(small_lake):
+    lake, topic = small_lake, small_lake.topic()
+    lake.write(topic, [b"a", b"b"])
+    rows = lake.rows(topic)
+    lake.broker.delete_records(topic, 0, 1)
+    assert "--yes" in lake.shell.error(f"tables rebuild -t {topic}")
+    assert lake.readers.rows(topic) == rows
+    rebuild(lake, topic, "--yes")
+    assert lake.readers.rows(topic) == rows[1:]
+
+
+def test_a_sample_leaves_out_replaced_rows(small_lake):
+    lake, topic = small_lake, small_lake.topic(mode="upsert")
+    for keys, value in ([b"%d" % number for number in range(8)], b"old"), ([b"0"], b"new"):
+        lake.write(topic, [{"key": key, "value": value} for key in keys])
+        lake.catch_up(topic)
+    sample = lake.api("GET", f"tables/{topic}/rows")
+    rows = [dict(zip(column(sample["columns"], "name"), row, strict=True)) for row in sample["rows"]]
+    assert sorted((row["_kafka_key"], row["_kafka_raw"]) for row in rows) == [("0", "new"), *((str(key), "old") for key in range(1, 8))]
