@@ -120,6 +120,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case newestRows = "newest-rows"
     /// All files of a table's current snapshot exist and can be read.
     case wholeTable = "whole-table"
+    /// Readers get a rebuilt table only when it has reached the positions of the former one.
+    case keptTable = "kept-table"
     /// No topic is deleted while it is protected against deletion.
     case protectedTopics = "protected-topics"
     /// `apply` deletes a topic or a role only with `--prune`, and a topic only if the same set has created it.

@@ -30,7 +30,7 @@ extension Invariant {
         case .wholeCommits: has("mirror") && has("transactions")
         case .oneWritableSite, .wholeReversal, .turnedRecords, .turnedGroups: has("failback")
         case .protectedTopics, .ownPruning: has("apply")
-        case .sameRows, .newestRows, .wholeTable: has("tables")
+        case .sameRows, .newestRows, .wholeTable, .keptTable: has("tables")
         case .enforcedACLs: has("access")
         case .safeMoves: has("balancing")
         case .namedObstacles: has("moves")

@@ -76,6 +76,24 @@ struct TableScenarios {
         }
     }
 
+    @Test("Readers keep a table during its rebuilds, although the coordinator is killed")
+    func rebuild() throws {
+        var topics = [Self.topic("a", isKeyed: false), Self.topic("b", isKeyed: true)]
+        for index in topics.indices { topics[index].partitionCount = 3 }
+        let brokers: [NodeID] = [1, 2, 3]
+        try Scenario.run(Self.shape) { s in
+            s.start { [topics] in TableWorkload($0, topics: topics) }
+            try s.pass(.seconds(1))
+            try s.wait(until: "a table is being rebuilt") {
+                let services: [TableService] = brokers.compactMap { s.node($0).node?.tables }
+                return services.contains { service in service.summaries.values.contains { $0.rebuiltKey != nil } }
+            }
+            try s.strike(.kill(s.leader(of: TopicPartition(topic: InternalTopic.tables, partition: 0))))
+            try s.heal()
+            try s.pass(.seconds(4))
+        }
+    }
+
     @Test("The files of a deleted topic go, and the next topic of its name gets a new table", .enabled(if: isThorough))
     func drop() throws {
         let topic = Self.topic(TableWorkload.droppedName, isKeyed: false)

@@ -14,6 +14,8 @@ final class ObservedTable {
     private(set) var metadata: TableKey?
     /// The live rows of its current snapshot.
     private(set) var rows: [PartitionIndex: [RecordLedger.Row]] = [:]
+    /// The next offset of each partition, as the summary of that snapshot has them.
+    private(set) var offsets: [PartitionIndex: Offset] = [:]
     /// The files that a query of this snapshot needs.
     private(set) var needed: [TableKey] = []
 
@@ -26,9 +28,14 @@ final class ObservedTable {
     func read(_ key: TableKey) throws {
         self.metadata = key
         self.rows = [:]
+        self.offsets = [:]
         self.needed = [key]
         let table = try TableMetadata(encoded: self.object(key))
         guard let snapshot = table.currentSnapshot else { return }
+        for position in (snapshot.summary["apus.positions"] ?? "").split(separator: ",") {
+            let numbers: [Int64] = position.split(separator: ":").compactMap { Int64($0) }
+            self.offsets[PartitionIndex(Int32(numbers[0]))] = Offset(numbers[1])
+        }
         self.needed.append(snapshot.manifestList)
         var entries: [ManifestEntry] = []
         for manifest in try ManifestFile.list(in: self.object(snapshot.manifestList)) {

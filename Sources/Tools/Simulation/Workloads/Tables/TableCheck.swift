@@ -18,6 +18,8 @@ final class TableCheck {
     private var table: ObservedTable
     private var garbage: TableGarbage
     private var positions: [PartitionIndex: TablePosition] = [:]
+    private var hasRequestedRebuild = false
+    private var isRebuilding = false
     /// Whether the last comparison left out records that were never observed.
     private(set) var isBlind = false
 
@@ -45,6 +47,7 @@ final class TableCheck {
             memory.metadata.tableConfig(ofTopic: self.topic).isOn
         else { return nil }
         guard topic.id == self.topicID, self.table.metadata != nil else { return "\(self.topic) has no table yet" }
+        if self.mayStop(topic.id) { return nil }
         for index in topic.partitionIndexes {
             let id = TopicIDPartition(topicID: topic.id, partition: index)
             guard let last = memory.committed[id]?.batches.last else { continue }
@@ -54,7 +57,30 @@ final class TableCheck {
             if self.mayHang(id, at: position?.offset ?? 0) { continue }
             return "the table of \(memory.name(id)) is at \(position?.offset.rawValue ?? 0) of \(memory.claimedEnd(id))"
         }
-        return nil
+        return self.isRebuilding ? "the rebuild of \(self.topic) has not ended" : nil
+    }
+
+    /// Whether the topic has lost records, and its table waits for an operator to rebuild it.
+    private func mayStop(_ topic: TopicID) -> Bool {
+        guard self.watch.memory.forks.keys.contains(where: { $0.topicID == topic }) else { return false }
+        let causes: [String] = self.watch.cluster.running.compactMap { $0.node?.tables?.progress[topic]?.cause }
+        return causes.contains { $0.contains("'apus tables rebuild") }
+    }
+
+    /// Asks for a rebuild that loses no rows, as the route of a broker does. Has no effect after a loss of records.
+    func rebuild(using random: inout SeededRandom) {
+        let memory = self.watch.memory
+        let services: [TableService] = self.watch.cluster.running.compactMap { $0.node?.tables }
+        guard memory.forks.isEmpty, let topic = memory.metadata.topic(named: self.topic),
+            let service = services.randomElement(using: &random)
+        else { return }
+        var ends: [PartitionIndex: TablePosition] = [:]
+        for index in topic.partitionIndexes {
+            let end: Offset = memory.claimedEnd(TopicIDPartition(topicID: topic.id, partition: index))
+            ends[index] = TablePosition(offset: end, epoch: .unknown)
+        }
+        self.hasRequestedRebuild = true
+        service.call(.rebuild(ends: ends, acceptsLoss: false), topic.id) { _ in }
     }
 
     /// Whether the table has reached a transaction whose state or marker an unclean election may have lost. It waits there like
@@ -84,12 +110,18 @@ final class TableCheck {
         }
         guard let topic = current else { return }
         let served: [TableSummary] = self.watch.cluster.running.compactMap { $0.node?.tables?.summaries[topic.id] }
-        let newest: TableSummary? = served.max { $0.metadata < $1.metadata }
+        let newest: TableSummary? = served.max { $0.newest < $1.newest }
+        self.isRebuilding = newest?.rebuiltKey != nil
         do {
             if let newest, self.table.metadata.map({ $0 < newest.metadata }) ?? true {
+                let former: [PartitionIndex: Offset] = self.table.offsets
                 try self.table.read(newest.metadata)
-                self.positions = newest.positions
-                try self.compare(newest, of: topic)
+                try self.checkProgress(since: former)
+                // During a rebuild, the summary has the positions of the table that readers do not get yet.
+                if !self.isRebuilding {
+                    self.positions = newest.positions
+                    try self.compare(newest, of: topic)
+                }
             }
             try self.table.checkFiles()
             let id = TopicPartition(topic: InternalTopic.tables, partition: 0)
@@ -98,6 +130,17 @@ final class TableCheck {
             if let newest, let time { self.garbage.look(at: newest, needed: self.table.needed, time: time) }
         } catch {
             self.watch.report(error as? Violation ?? Violation(.wholeTable, "the table of \(self.topic): \(error)"))
+        }
+    }
+
+    /// A loss of records, also of `__apus_tables`, can take a table back too.
+    private func checkProgress(since former: [PartitionIndex: Offset]) throws(Violation) {
+        guard self.hasRequestedRebuild, self.watch.memory.forks.isEmpty else { return }
+        for index in former.keys.sorted() {
+            let before: Offset = former[index] ?? 0
+            let offset: Offset = self.table.offsets[index] ?? 0
+            guard offset < before else { continue }
+            throw Violation(.keptTable, "the table of \(self.topic)-\(index) has gone back from \(before) to \(offset)")
         }
     }
 

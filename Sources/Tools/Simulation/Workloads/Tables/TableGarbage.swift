@@ -31,6 +31,8 @@ struct TableGarbage {
     mutating func look(at summary: TableSummary, needed: [TableKey], time: Timestamp) {
         self.listed = self.store.objects.keys(prefix: TableKey.folder(of: summary.metadata.table))
         self.unused = nil
+        // The files of both tables stay, for good if the table was frozen meanwhile.
+        guard summary.rebuiltKey == nil else { return }
         let lead: Int64 = summary.committedAt.rawValue - time.rawValue
         if summary.snapshotCount > 1, lead > Self.leadMillisecondsMax { return }
         let kept: Set<String> = Set(needed.map { $0.description })

@@ -1,8 +1,8 @@
 import Core
 import Metadata
 
-/// Topics with Iceberg tables: their producers, an operator who freezes, repartitions and drops the tables, and a reader of
-/// each. It is quiet when the tables have all records and no unused files.
+/// Topics with Iceberg tables: their producers, an operator who freezes, repartitions, rebuilds and drops them, and a
+/// reader of each. It is quiet when the tables have all records and no unused files.
 package final class TableWorkload: Workload {
     package let name = "tables"
     private let context: WorkloadContext
@@ -69,14 +69,18 @@ package final class TableWorkload: Workload {
         guard topic.name != Self.droppedName else { return self.replace(topic, admin) }
         let config = TableConfig(topic.settings)
         var (key, value) = (TableConfig.key, config.mode.rawValue)
+        // Retention and compaction do not wait for a frozen table, and a rebuild lacks what they have removed.
+        let keepsRecords: Bool = !topic.isCompacted && topic.settings["retention.bytes"] == nil
         switch Int.random(in: 0..<6, using: &self.requests.random) {
         case 0:
             return admin.electPreferred(topic, self.requests.start("electing the preferred leaders of \(topic.name)"))
         case 1 where !config.isKeyed:
             key = TableConfig.partitionKey
             value = Self.partitionings.randomElement(using: &self.requests.random) ?? "none"
-        // Retention and compaction do not wait for a frozen table.
-        case 2 where !topic.isCompacted && topic.settings["retention.bytes"] == nil: value = "off"
+        case 2 where keepsRecords: value = "off"
+        case 3 where keepsRecords:
+            guard let index = self.topics.firstIndex(of: topic) else { return }
+            return self.checks[index].rebuild(using: &self.requests.random)
         default: break
         }
         admin.set(key, to: value, of: topic.name, self.requests.start("setting \(key)=\(value) of \(topic.name)"))
