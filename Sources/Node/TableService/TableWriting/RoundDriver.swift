@@ -109,6 +109,7 @@ final class RoundDriver: @unchecked Sendable {
         case .readRegistry: self.readRegistry(then: .registryRead)
         case .addColumns(let shape): self.addColumns(for: shape)
         case .commit: try self.putFiles()
+        case .stop(let cause): self.job.end(.failed, cause: cause)
         }
     }
 
@@ -191,7 +192,9 @@ final class RoundDriver: @unchecked Sendable {
     }
 
     private func propose(_ proposal: TableProposal) {
-        self.job.propose(proposal) {
+        var complete = proposal
+        complete.firstError = self.rows.firstError
+        self.job.propose(complete) {
             self.job.services.errorRows.increment(by: self.rows.errorCount)
             self.job.services.records.increment(by: self.rows.recordCount)
             for range in proposal.ranges { self.warnOfLosses(in: range) }
