@@ -168,14 +168,19 @@ final class TableBench {
         let metadata = try self.metadata()
         var found: [TableKey] = []
         for snapshot in metadata.snapshots {
-            found = []
-            for manifest in try ManifestFile.list(in: self.read(snapshot.manifestList)) {
-                found += try ManifestFile.entries(in: self.read(manifest.key)).map { $0.file.key }
-            }
+            found = try self.entries(of: snapshot).filter { $0.status != .deleted }.map { $0.file.key }
             for key in found { _ = try self.read(key) }
         }
         #expect(found.sorted() == files.sorted())
         #expect(metadata.currentSnapshot?.summary["apus.positions"] == "0:\(offset):3")
+    }
+
+    func entries(of snapshot: TableSnapshot) throws -> [ManifestEntry] {
+        var entries: [ManifestEntry] = []
+        for manifest in try ManifestFile.list(in: self.read(snapshot.manifestList)) {
+            entries += try ManifestFile.entries(in: self.read(manifest.key))
+        }
+        return entries
     }
 
     func metadata() throws -> TableMetadata {

@@ -41,6 +41,7 @@ struct TableCommit {
         guard draft.isChanged || self.content.metadata.currentSnapshot == nil else { return }
         self.content.metadata.evolve(fields: ledger.columns.fields, terms: ledger.partitioning.terms)
         let snapshot = self.snapshot(of: draft, at: time)
+        self.content.manifests.removeAll { $0.file.liveFileCount == 0 }
         let groups = (draft.added + draft.removed.map { $0.file }).map { Self.group(of: $0) }
         for group in Set(groups).sorted(by: { $0.rank < $1.rank }) { try self.rewrite(group, draft, for: snapshot) }
         let manifests = self.content.manifests.map { $0.file }
@@ -119,14 +120,26 @@ struct TableCommit {
                 status: .added, snapshotID: snapshot.id, sequenceNumber: snapshot.sequenceNumber,
                 fileSequenceNumber: snapshot.sequenceNumber, file: $0)
         }
+        var removed: [ManifestEntry] = []
         for manifest in self.replacedManifests(of: group, draft, addedCount: entries.count) {
             self.content.manifests.removeAll { $0.file.key == manifest.file.key }
-            for var entry in try ManifestFile.entries(in: manifest.bytes)
-            where self.content.files[entry.file.key]?.manifest == manifest.file.key {
-                entry.status = .existing
-                entries.append(entry)
+            for var entry in try ManifestFile.entries(in: manifest.bytes) {
+                if self.content.files[entry.file.key]?.manifest == manifest.file.key {
+                    entry.status = .existing
+                    entries.append(entry)
+                } else {
+                    entry.status = .deleted
+                    entry.snapshotID = snapshot.id
+                    removed.append(entry)
+                }
             }
         }
+        try self.write(entries, for: snapshot)
+        // Removed files have their own manifests, so that the next snapshot can leave them out without a rewrite.
+        try self.write(removed, for: snapshot)
+    }
+
+    private mutating func write(_ entries: [ManifestEntry], for snapshot: TableSnapshot) throws(IcebergError) {
         let partSize = Int(Self.entryCounts.upperBound)
         for start in stride(from: 0, to: entries.count, by: partSize) {
             let part = Array(entries[start...].prefix(partSize))

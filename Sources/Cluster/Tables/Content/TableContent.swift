@@ -16,6 +16,7 @@ struct TableContent: Sendable {
     /// Statistics stay encoded until the manifest is rewritten, which takes far less memory.
     struct Manifest: Sendable {
         var file: ManifestFile
+        /// Empty for a manifest of removed files, which is never rewritten.
         var bytes: ByteSlice
     }
 
@@ -51,7 +52,8 @@ struct TableContent: Sendable {
     }
 
     mutating func insert(_ manifest: Manifest, entries: [ManifestEntry]) {
-        self.manifests.append(manifest)
+        let isLive: Bool = manifest.file.liveFileCount > 0
+        self.manifests.append(isLive ? manifest : Manifest(file: manifest.file, bytes: ByteSlice.empty))
         for entry in entries where entry.status != .deleted {
             self.insert(entry.file, sequenceNumber: entry.sequenceNumber, manifest: manifest.file.key)
         }

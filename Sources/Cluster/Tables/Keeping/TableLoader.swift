@@ -119,7 +119,7 @@ struct TableLoader: Sendable {
             }
             return self.proceed(content, with: manifests[...])
         case .manifests(var content, let manifest, let rest):
-            let entries = try ManifestFile.entries(in: bytes)
+            let entries = try ManifestFile.entries(in: bytes).filter { $0.status != .deleted }
             if self.trusted == nil, let absent = entries.first(where: { !self.usable.contains($0.file.key) }) {
                 return self.reject(manifest.key, "\(absent.file.key) is missing")
             }

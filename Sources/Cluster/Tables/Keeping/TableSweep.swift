@@ -79,7 +79,8 @@ struct TableSweep: Sendable {
             return
         }
         for manifest in try ManifestFile.list(in: bytes) where self.named.insert(manifest.key).inserted {
-            self.unread.append(manifest.key)
+            // A removed file stays only for the snapshots in which it is live.
+            if manifest.liveFileCount > 0 { self.unread.append(manifest.key) }
         }
     }
 }

@@ -1,0 +1,47 @@
+import Core
+import Testing
+
+@testable import Tables
+
+@Suite("The snapshots of a table")
+struct TableSnapshotTests {
+    private func current(_ bench: TableBench) throws -> TableSnapshot {
+        let metadata = try bench.metadata()
+        return try #require(metadata.currentSnapshot)
+    }
+
+    @Test("a snapshot lists the files that it removes, with their first sequence numbers, and the next one does not")
+    func removedFiles() throws {
+        let bench = try TableBench(mode: "upsert")
+        let files = try [bench.commit(), bench.commit()]
+        let deletes = try bench.commit(bench.proposal(deleting: files[0], rows: 4))
+        let before = try bench.entries(of: self.current(bench))
+        try bench.commit(bench.merging([files[0], deletes], rows: 6))
+        let merge = try self.current(bench)
+        var expected: Set<ManifestEntry> = []
+        for var entry in before where entry.file.key != files[1] {
+            entry.status = .deleted
+            entry.snapshotID = merge.id
+            expected.insert(entry)
+        }
+        let removed = try bench.entries(of: merge).filter { $0.status == .deleted }
+        #expect(removed.count == 2)
+        #expect(Set(removed) == expected)
+        try bench.elect()
+        try bench.commit()
+        let later = try bench.entries(of: self.current(bench))
+        #expect(later.count == 3)
+    }
+
+    @Test("a removed file is deleted although the current snapshot lists it, and a recovery does not miss it")
+    func sweptFiles() throws {
+        let bench = try TableBench()
+        let file = try bench.commit()
+        let merged = try bench.commit(bench.merging([file], rows: 10))
+        for _ in 0..<3 { bench.wait(100) }
+        #expect(!bench.has(file))
+        bench.records = []
+        try bench.elect()
+        try bench.expect([merged], upTo: 10)
+    }
+}
