@@ -127,7 +127,7 @@ def test_files_are_merged_and_the_replaced_ones_deleted(lake):
         return [key for key in lake.store.listing(folder) if key.endswith(suffix)]
 
     lake.wait(topic, lambda: len(stored(".parquet")) == lake.status(topic).get("files") < 16, "only merged files are left")
-    assert len(lake.readers.table(topic).snapshots()) <= 10
+    lake.wait(topic, lambda: len(lake.readers.table(topic).snapshots()) == 1, "the replaced snapshots have expired")
     assert len(lake.check_bytes(topic)) == 40
 
     lake.admin.delete_topics([topic])[topic].result(30 * PATIENCE)

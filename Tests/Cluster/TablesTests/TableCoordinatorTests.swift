@@ -157,7 +157,7 @@ struct TableCoordinatorTests {
         #expect(bench.records.count == recordCount)
     }
 
-    @Test("a table has at most 100 snapshots, manifests and partitionings, and says when it keeps its partitioning")
+    @Test("a table has at most 100 manifests and partitionings, and says when it keeps its partitioning")
     func limits() throws {
         let bench = try TableBench()
         bench.fileBytes = 1 << 20
@@ -178,7 +178,6 @@ struct TableCoordinatorTests {
         let snapshot = try #require(metadata.currentSnapshot)
         let manifests = try ManifestFile.list(in: bench.read(snapshot.manifestList))
         #expect(manifests.count == 100)
-        #expect(metadata.snapshots.count == 100)
         try bench.set("apus.table.partition.by", "none")
         bench.wait(0)
         #expect(bench.remark == nil)
@@ -382,7 +381,7 @@ struct TableCoordinatorTests {
         try bench.commit()
     }
 
-    @Test("commits of 35 KB keep ten snapshots, and 32 of their files are merged")
+    @Test("32 files of 35 KB are merged")
     func smallCommits() throws {
         let bench = try TableBench()
         bench.fileBytes = 35_000
@@ -390,7 +389,6 @@ struct TableCoordinatorTests {
         #expect(try bench.merge() == [])
         files.append(try bench.commit())
         #expect(try bench.merge() == files)
-        #expect(try bench.metadata().snapshots.count == 10)
     }
 
     @Test("merged files stay for a delay after their snapshots, and then the idle table commits nothing")

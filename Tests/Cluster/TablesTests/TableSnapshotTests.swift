@@ -44,4 +44,42 @@ struct TableSnapshotTests {
         try bench.elect()
         try bench.expect([merged], upTo: 10)
     }
+
+    @Test(
+        "a replaced snapshot stays with its files for the history, which is the delete delay by default",
+        arguments: zip(["-2", "0", "300000", "-1"], [21, 1, 61, 71]))
+    func history(milliseconds: String, count: Int) throws {
+        let bench = try TableBench()
+        try bench.set("apus.table.history.ms", milliseconds)
+        var files: [TableKey] = []
+        for _ in 0..<70 {
+            bench.wait(5)
+            files.append(try bench.commit())
+        }
+        #expect(try bench.metadata().snapshots.count == count)
+        try bench.expect(files, upTo: 700)
+    }
+
+    @Test("the files of a merge stay for a history that is longer than the delete delay")
+    func longHistory() throws {
+        let bench = try TableBench()
+        try bench.set("apus.table.history.ms", "1000000")
+        let file = try bench.commit()
+        try bench.commit(bench.merging([file], rows: 10))
+        for _ in 0..<10 { bench.wait(100) }
+        #expect(bench.has(file))
+        bench.wait(100)
+        #expect(!bench.has(file))
+    }
+
+    @Test("a table that commits every second keeps 200 snapshots, unless it has its own history")
+    func frequentCommits() throws {
+        let bench = try TableBench()
+        try bench.set("apus.table.lag.ms", "1000")
+        for _ in 0..<200 { try bench.commit() }
+        #expect(try bench.metadata().snapshots.count == 200)
+        try bench.set("apus.table.history.ms", "100000")
+        try bench.commit()
+        #expect(try bench.metadata().snapshots.count == 201)
+    }
 }

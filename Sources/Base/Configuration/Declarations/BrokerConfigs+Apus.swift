@@ -22,8 +22,8 @@ extension BrokerConfigs {
             "The time in which a broker checks all its records once, also in the object store; -1 turns that off."),
         ConfigKey(
             "apus.table.delete.delay.ms", .long, "3600000", valid: .atLeast(1000), .low,
-            "How long a table keeps a replaced snapshot, and then its files. Set it above the time of the longest query."
-        ),
+            "How long the files of a table's expired snapshot stay, and the default of apus.table.history.ms. "
+                + "Set it above the time of the longest query."),
         // A producer snapshot takes 46 bytes for each producer, and may have 1 GiB.
         ConfigKey(
             "apus.producers.per.partition.max", .int, "1000000", valid: .between(1, 20_000_000), .low,

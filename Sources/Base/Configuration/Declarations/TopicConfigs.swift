@@ -39,6 +39,10 @@ enum TopicConfigs {
             "apus.table", .string, "off", valid: .oneOf(["off", "append", "upsert", "debezium"]),
             "Keeps an Iceberg table with a row for each record (append) or key (upsert, debezium); off freezes it."),
         TopicConfig(
+            "apus.table.history.ms", .long, "-2", valid: .atLeast(-2),
+            "How long the table keeps a replaced snapshot, in at most 8 MiB of metadata; -1 means forever, and -2 uses "
+                + "apus.table.delete.delay.ms."),
+        TopicConfig(
             "apus.table.hold.ms", .long, "604800000", valid: .atLeast(-1),
             "How long retention and compaction wait for a record to reach the table; -1 means forever."),
         TopicConfig(

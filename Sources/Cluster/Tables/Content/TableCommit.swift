@@ -1,4 +1,5 @@
 import Core
+import Metadata
 import Wire
 
 /// The objects that a draft becomes, and the table after them.
@@ -9,12 +10,11 @@ struct TableCommit {
     private var random: SeededRandom
 
     /// Readers parse the metadata and open the manifests for each query.
-    private static let snapshotCounts = 10...100
-    private static let metadataBytesMax = 1 << 20
+    private static let metadataBytesMax = 8 << 20
     private static let manifestCountMax = 100
-    /// Each commit writes about 750 bytes for each snapshot. So a table keeps one snapshot per this much data in an
-    /// average commit.
-    private static let dataBytesPerSnapshot = 4096
+    /// Each commit writes about 750 bytes for each snapshot. By default, a table therefore keeps at most this many for
+    /// each second between its commits.
+    private static let snapshotsPerLagSecond = 200
     /// A manifest of up to the first number of files is always joined with new ones. None is joined beyond the second,
     /// because the removal of one file rewrites it.
     private static let entryCounts: ClosedRange<Int64> = 4...4000
@@ -28,9 +28,7 @@ struct TableCommit {
     }
 
     /// A draft without changes gets no snapshot, unless it is the first. Throws if a manifest cannot be encoded.
-    ///
-    /// - Parameter shareBytes: the table's share of the coordinator's memory, which also limits its snapshots.
-    init(_ draft: TableDraft, at time: Timestamp, shareBytes: Int, seed: UInt64) throws(IcebergError) {
+    init(_ draft: TableDraft, at time: Timestamp, seed: UInt64) throws(IcebergError) {
         self.content = draft.content
         self.random = SeededRandom(seed: seed)
         self.content.key.number += 1
@@ -50,15 +48,17 @@ struct TableCommit {
         self.objects[snapshot.manifestList] = ManifestFile.writeList(
             manifests, of: snapshot, location: self.content.metadata.location)
         self.content.metadata.add(snapshot)
-        let keptCount = Self.keptCount(of: self.content.metadata.snapshots)
-        self.content.metadata.expire(keeping: keptCount, bytesMax: min(shareBytes / 4, Self.metadataBytesMax))
     }
 
-    private static func keptCount(of snapshots: [TableSnapshot]) -> Int {
-        let rounds = snapshots.filter { $0.operation != .replace }
-        let total: Int64 = rounds.reduce(Int64(0)) { $0.addingClamped($1.addedByteCount) }
-        let count: Int = Int(total) / max(rounds.count, 1) / Self.dataBytesPerSnapshot
-        return min(max(count, Self.snapshotCounts.lowerBound), Self.snapshotCounts.upperBound)
+    /// Removes the snapshots that were replaced longer ago than the table's history, or than `delay` if it has none.
+    ///
+    /// - Parameter shareBytes: the table's share of the coordinator's memory, which also limits its snapshots.
+    mutating func expire(at time: Timestamp, config: TableConfig, delay: Interval, shareBytes: Int) {
+        let limit: Int64 = time.rawValue - (config.historyMilliseconds ?? delay.milliseconds)
+        var count: Int = 1 + self.content.metadata.snapshots.count(where: { $0.timestampMs > limit })
+        let lagSeconds: Int = max(Int(config.lag.milliseconds) / 1000, 1)
+        if config.historyMilliseconds == nil { count = min(count, lagSeconds * Self.snapshotsPerLagSecond) }
+        self.content.metadata.expire(keeping: count, bytesMax: min(shareBytes / 4, Self.metadataBytesMax))
     }
 
     private static func group(of file: TableFile) -> Group {

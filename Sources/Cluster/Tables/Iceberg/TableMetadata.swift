@@ -101,12 +101,13 @@ package struct TableMetadata: Hashable, Sendable {
     ///
     /// - Parameter bytesMax: for `encoded`.
     package mutating func expire(keeping count: Int, bytesMax: Int = .max) {
+        self.snapshots = Array(self.snapshots.suffix(max(count, 1)))
         var size = bytesMax == .max ? 0 : self.encoded.count
         while true {
             let used = Set(self.snapshots.map(\.schemaID) + [self.schema.id])
             for schema in self.schemas where !used.contains(schema.id) { size -= schema.json.text.utf8.count + 1 }
             self.schemas.removeAll { !used.contains($0.id) }
-            guard self.snapshots.count > 1, self.snapshots.count > count || size > bytesMax else { return }
+            guard self.snapshots.count > 1, size > bytesMax else { return }
             let snapshot = self.snapshots.removeFirst()
             for json in [snapshot.json(in: self.location), snapshot.logEntry] { size -= json.text.utf8.count + 1 }
         }

@@ -50,9 +50,6 @@ package struct TableSnapshot: Hashable, Sendable {
             manifestList: list, schemaID: try json.id(at: "schema-id"), operation: operation, summary: summary)
     }
 
-    /// The size of the files that the snapshot has added, according to its summary.
-    package var addedByteCount: Int64 { Int64(self.summary["added-files-size"] ?? "") ?? 0 }
-
     /// A valid id from random bits.
     package static func id(from random: UInt64) -> Int64 { max(1, Int64(random % (1 << 53))) }
 

@@ -295,12 +295,10 @@ struct TableKeeper: Sendable {
 
     // MARK: - Commits
 
-    /// Begins a generation, without the snapshots that were replaced before the delay.
+    /// Begins a generation.
     private mutating func renew(_ content: TableContent, _ context: TableContext) {
         var draft = TableDraft(content)
         draft.content.key.generation += 1
-        let limit = context.time.rawValue - context.deleteDelay.milliseconds
-        draft.content.metadata.expire(keeping: 1 + content.metadata.snapshots.count(where: { $0.timestampMs > limit }))
         if content.metadata.snapshots.count > 1 { self.hasChanged = true }
         self.commit(draft, calls: [], context)
     }
@@ -344,7 +342,12 @@ struct TableKeeper: Sendable {
     /// The metadata file follows all that it names, and the record follows it. A kill before the record leaves only orphans.
     private mutating func commit(_ draft: TableDraft, calls: [Caller], _ context: TableContext) {
         do {
-            let commit = try TableCommit(draft, at: context.time, shareBytes: self.shareBytes, seed: self.random.next())
+            var commit = try TableCommit(draft, at: context.time, seed: self.random.next())
+            // The topic can vanish while its table loads.
+            if let topic = context.image.topic(id: self.topic) {
+                let config = context.image.tableConfig(ofTopic: topic.name)
+                commit.expire(at: context.time, config: config, delay: context.deleteDelay, shareBytes: self.shareBytes)
+            }
             let record = TableRecord.Value.committed(commit.content.summary)
             var steps = commit.objects.sorted { $0.key < $1.key }.map { TableStep.put($0.key, $0.value) }
             steps.append(.look)

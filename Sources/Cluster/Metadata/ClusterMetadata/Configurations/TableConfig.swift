@@ -19,6 +19,8 @@ package struct TableConfig: Hashable, Sendable {
     package var lag: Interval
     /// -1 means forever.
     package var retentionMilliseconds: Int64
+    /// How long a replaced snapshot stays; nil for `apus.table.delete.delay.ms`.
+    package var historyMilliseconds: Int64?
     /// How long retention and compaction wait for the table; nil for no limit.
     package var hold: Interval?
     /// The metadata offset at which the table was last switched off or got a shorter hold; 0 if never.
@@ -50,6 +52,7 @@ package struct TableConfig: Hashable, Sendable {
         self.partitionBy = configs[Self.partitionKey]?.trimmed ?? "day(_kafka_timestamp)"
         self.lag = .milliseconds(number(Self.lagKey, 100...86_400_000) ?? 60_000)
         self.retentionMilliseconds = number(Self.retentionKey, 0...Int64.max) ?? -1
+        self.historyMilliseconds = number("apus.table.history.ms", (-1)...Int64.max).map { $0 < 0 ? Int64.max : $0 }
         let hold: Int64 = number(Self.holdKey, (-1)...Int64.max) ?? 604_800_000
         self.hold = hold < 0 ? nil : Interval.milliseconds(hold)
         self.holdChange = number(Self.holdChangeKey, 0...Int64.max) ?? 0
