@@ -78,6 +78,11 @@ struct TableRouteTests {
                 bob: HEAD \(Self.tables)/acme_t -> 204
                 bob: GET \(Self.tables)/acme_t -> 403
                 bob: GET \(Self.tables)/other -> 404 error.type=NoSuchTableException
+                bob: GET \(Self.tables)/acme_t/credentials -> 403
+                bob: GET \(Self.tables)/other/credentials -> 404 error.type=NoSuchTableException
+                GET /iceberg/v1/namespaces/topics%1Fother/tables/files -> 404 error.type=NoSuchTableException
+                GET /iceberg/v1/namespaces/x/tables/other -> 404 error.type=NoSuchTableException
+                GET \(Self.tables)/other/x -> 404 error.type=NotFoundException
                 """)
             let token = try self.token("acme", api)
             try api.expect(api.open("GET topics", token), "401")
@@ -137,6 +142,30 @@ struct TableRouteTests {
             // The broker now signs with a new key, and keeps the former one.
             try api.expect(api.open("GET /iceberg/v1/config", self.token("admin", api)), "200")
             try api.expect(self.read(later, api), "200")
+        }
+    }
+
+    @Test("the credentials route gives a key that outlasts the first one")
+    func renewal() throws {
+        try APICluster.run(Self.store) { api in
+            try self.addTable("t", api)
+            var login: [String: String] = APICluster.login("admin")
+            // A store in a directory has no keys that a reader could use instead.
+            login["X-Iceberg-Access-Delegation"] = "none"
+            var access = try self.load("t", login, api)
+            login["X-Iceberg-Access-Delegation"] = "remote-signing, vended-credentials"
+            let table = try api.send("GET \(Self.tables)/t", login)
+            let route: String? = JSONValue(table.body)?["config"]?["client.refresh-credentials-endpoint"]?.string
+            #expect(route == "http://localhost\(Self.tables)/t/credentials")
+            api.cluster.nodes[0].machine.clock.wallStart += 3_540_000
+            let response = try api.send("GET \(Self.tables)/t/credentials", login)
+            let credential: JSONValue? = JSONValue(response.body)?["storage-credentials"]?.array?.first
+            #expect(credential?["prefix"]?.string == table.value(at: "metadata.location"))
+            api.cluster.nodes[0].machine.clock.wallStart += 61_000
+            try api.expect(self.read(access, api), "403 ~expired")
+            access.secret = credential?["config"]?["s3.secret-access-key"]?.string ?? ""
+            access.token = credential?["config"]?["s3.session-token"]?.string ?? ""
+            try api.expect(self.read(access, api), "200")
         }
     }
 

@@ -22,6 +22,7 @@ package struct IcebergCatalog: Sendable {
         "HEAD /v1/{prefix}/namespaces/{namespace}", "GET /v1/{prefix}/namespaces/{namespace}/tables",
         "GET /v1/{prefix}/namespaces/{namespace}/tables/{table}",
         "HEAD /v1/{prefix}/namespaces/{namespace}/tables/{table}",
+        "GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials",
     ]
     /// Without a region, readers would ask AWS for that of the bucket.
     private static let region = "us-east-1"
@@ -69,8 +70,15 @@ package struct IcebergCatalog: Sendable {
         }
         let namespace = JSONValue.array([JSONValue.string(Self.namespace)])
         let empty = JSONValue.object([JSONValue.Member]())
-        let tablesPath: [String] = ["v1", "namespaces", Self.namespace, "tables"]
-        if path.count > 2, path[1] == "namespaces" { try Self.require(namespace: path[2]) }
+        let isInNamespace: Bool = path.count > 2 && path.starts(with: ["v1", "namespaces"])
+        let wantsKey: Bool = path.count == 6 && path[5] == "credentials"
+        if isInNamespace, path.count == 5 || wantsKey, path[3] == "tables" {
+            let entry = try self.entry(named: path[4], in: path[2], for: caller)
+            guard exchange.head.method == "GET" else { return exchange.respond(204) }
+            guard caller.allows(.read, on: .topic, entry.topic) else { throw Self.denial(of: caller, entry.topic) }
+            return try await self.load(entry, with: sign(entry.file.table), onlyKey: wantsKey, on: exchange)
+        }
+        if isInNamespace { try Self.require(namespace: path[2]) }
         let response: JSONValue
         if path == ["v1", "config"] {
             let endpoints = JSONValue.array(Self.endpoints.map { JSONValue.string($0) })
@@ -81,17 +89,12 @@ package struct IcebergCatalog: Sendable {
             response = JSONValue.object(["namespaces": JSONValue.array(parent.isEmpty ? [namespace] : [])])
         } else if path == ["v1", "namespaces", Self.namespace] {
             response = JSONValue.object(["namespace": namespace, "properties": empty])
-        } else if path == tablesPath {
+        } else if path == ["v1", "namespaces", Self.namespace, "tables"] {
             let visible = try self.entries().filter { caller.allows(.describe, on: .topic, $0.topic, audit: .probe) }
             let identifiers = visible.map(\.name).sorted().map { name -> JSONValue in
                 JSONValue.object(["namespace": namespace, "name": JSONValue.string(name)])
             }
             response = JSONValue.object(["identifiers": JSONValue.array(identifiers)])
-        } else if path.count == tablesPath.count + 1, path.starts(with: tablesPath) {
-            let entry = try self.entry(named: path[tablesPath.count], for: caller)
-            guard exchange.head.method == "GET" else { return exchange.respond(204) }
-            guard caller.allows(.read, on: .topic, entry.topic) else { throw Self.denial(of: caller, entry.topic) }
-            return try await self.load(entry.file, with: sign(entry.file.table), on: exchange)
         } else {
             throw CatalogError(404, "There is no such path. /iceberg/v1/config lists the endpoints.")
         }
@@ -99,36 +102,55 @@ package struct IcebergCatalog: Sendable {
         exchange.respond(200, headers: ["Content-Type": "application/json"], body: Array(response.text.utf8))
     }
 
-    private func load(_ file: TableKey, with key: SignedLogin, on exchange: HTTPExchange) async throws(CatalogError) {
+    /// - Parameter onlyKey: whether to respond as the credentials route.
+    private func load(_ entry: Entry, with key: SignedLogin, onlyKey: Bool, on exchange: HTTPExchange)
+        async throws(CatalogError)
+    {
+        let file = entry.file
         let bytes = try await self.files.metadata(file, for: exchange)
         guard let location = Self.location(in: bytes) else {
             throw CatalogError(503, "The metadata file \(file) in the object store is damaged.")
         }
         let name = file.description.dropFirst(TableKey.folder(of: file.table).count)
-        let config: KeyValuePairs<String, String> = [
-            // ClickHouse needs the final slash.
-            "s3.endpoint": "\(exchange.baseURL)/iceberg/s3/", "s3.path-style-access": "true",
-            "s3.access-key-id": "APUS", "s3.secret-access-key": key.secret, "s3.session-token": key.claims,
-            "s3.session-token-expires-at-ms": "\(key.expiry.rawValue)",
-            "s3.region": Self.region, "client.region": Self.region,
-        ]
+        let delegation: String = exchange.head.headers["X-Iceberg-Access-Delegation"] ?? ""
+        let config: JSONValue = Self.config(key, of: entry, delegation: delegation, baseURL: exchange.baseURL)
+        // The bucket of a table in a directory is invented, and may be a stranger's.
+        let isDirect: Bool = delegation == "none" && location.hasPrefix("\(self.tables.store.name)/")
         var writer = JSONWriter()
         writer.beginObject()
-        writer.key("metadata-location")
-        writer.string("\(location)/\(name)")
-        writer.key("metadata")
-        writer.raw(bytes)
-        writer.key("config")
-        writer.beginObject()
-        for entry in config {
-            writer.key(entry.key)
-            writer.string(entry.value)
+        if onlyKey {
+            writer.key("storage-credentials")
+            writer.value(JSONValue.array([JSONValue.object(["prefix": JSONValue.string(location), "config": config])]))
+        } else {
+            writer.key("metadata-location")
+            writer.string("\(location)/\(name)")
+            writer.key("metadata")
+            writer.raw(bytes)
+            writer.key("config")
+            writer.value(isDirect ? JSONValue.object([JSONValue.Member]()) : config)
         }
-        writer.endObject()
         writer.endObject()
         // `respond` would claim the memory a second time.
         exchange.begin(200, headers: ["Content-Type": "application/json"], length: writer.bytes.count)
         exchange.write(writer.bytes) { _ in exchange.end() }
+    }
+
+    /// What leads a reader through this broker to the files.
+    private static func config(_ key: SignedLogin, of entry: Entry, delegation: String, baseURL: String) -> JSONValue {
+        let pairs: KeyValuePairs<String, String> = [
+            // ClickHouse needs the final slash.
+            "s3.endpoint": "\(baseURL)/iceberg/s3/", "s3.path-style-access": "true",
+            "s3.access-key-id": "APUS", "s3.secret-access-key": key.secret, "s3.session-token": key.claims,
+            "s3.session-token-expires-at-ms": "\(key.expiry.rawValue)",
+            "s3.region": Self.region, "client.region": Self.region,
+        ]
+        var members: [JSONValue.Member] = pairs.map { JSONValue.Member(name: $0.key, value: .string($0.value)) }
+        // Iceberg 1.8 for Java would call the route at once and without its password, so a reader has to ask for it.
+        if delegation.split(separator: ",").contains(where: { String($0).trimmed == "vended-credentials" }) {
+            let route = "\(baseURL)/iceberg/v1/namespaces/\(Self.namespace)/tables/\(entry.name)/credentials"
+            members.append(JSONValue.Member(name: "client.refresh-credentials-endpoint", value: .string(route)))
+        }
+        return JSONValue.object(members)
     }
 
     /// Nil if the metadata is damaged.
@@ -152,7 +174,12 @@ package struct IcebergCatalog: Sendable {
     }
 
     /// A hidden table looks like a missing one. The name of a missing one does not tell which topic's ACLs would apply.
-    private func entry(named name: String, for caller: Caller) throws(CatalogError) -> Entry {
+    ///
+    /// Spark asks for `topics.orders.files` as a table of another namespace, and tries `topics.orders` only after this error.
+    private func entry(named name: String, in namespace: String, for caller: Caller) throws(CatalogError) -> Entry {
+        guard namespace == Self.namespace else {
+            throw CatalogError(404, type: "NoSuchTableException", "All tables are in '\(Self.namespace)'.")
+        }
         let entries = try self.entries()
         guard let entry = entries.first(where: { $0.name == name }), caller.allows(.describe, on: .topic, entry.topic)
         else {
