@@ -27,6 +27,13 @@ struct BrokerConfigurationTests {
         #expect(expiring.storedStrayDeleteDelay == Interval.milliseconds(5))
     }
 
+    @Test("AWS Glue needs a store in a bucket", arguments: ["", "apus.cloud.store=/store"])
+    func glue(store: String) throws {
+        let text = Self.combined + "\napus.table.glue.database=lake\n"
+        #expect(throws: ConfigurationError.self) { try Self.load(text + store) }
+        #expect(try Self.load(text + "apus.cloud.store=s3://bucket/apus").cloud != nil)
+    }
+
     @Test("a combined node is parsed")
     func combinedNode() throws {
         let configuration = try Self.load(Self.combined)

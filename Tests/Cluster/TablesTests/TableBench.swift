@@ -14,6 +14,7 @@ final class TableBench {
     /// After this many steps, all others hang.
     var stepsLeft = Int.max
     var fileBytes: Int64 = 100
+    var glue = FakeGlue()
     var context = TableContext(
         image: MetadataImage(), now: Instant(nanoseconds: 0), time: 1_000_000, location: .directory,
         deleteDelay: .seconds(100), strayDelay: .seconds(1000), memoryBytes: 1 << 30)
@@ -204,6 +205,9 @@ final class TableBench {
                 let outcome = self.perform(step, in: TableKey.folder(of: task.topic.uuid))
                 effects += self.machine.handle(.completed(task, outcome), self.context)
             case .respond(_, let response): last = response
+            case .callGlue(let action, let body):
+                guard let event = self.glue.respond(to: action, body) else { continue }
+                effects += self.machine.handle(event, self.context)
             case .perform, .inform, .warn: break
             }
         }

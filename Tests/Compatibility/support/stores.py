@@ -22,7 +22,7 @@ def sealed(endpoint="http://127.0.0.1:1", **variables):
     """An environment without ambient credentials and proxies, in which every service of AWS is on loopback or off."""
     kept = {name: os.environ[name] for name in ("PATH", "LD_LIBRARY_PATH", "LD_PRELOAD") if name in os.environ}
     return {**kept, "AWS_EC2_METADATA_DISABLED": "true", "AWS_EC2_METADATA_SERVICE_ENDPOINT": endpoint,
-            "AWS_ENDPOINT_URL_S3": endpoint, "AWS_ENDPOINT_URL_STS": endpoint, **variables}
+            "AWS_ENDPOINT_URL_S3": endpoint, "AWS_ENDPOINT_URL_STS": endpoint, "AWS_ENDPOINT_URL_GLUE": endpoint, **variables}
 
 
 def call(url, method="GET", body=None):

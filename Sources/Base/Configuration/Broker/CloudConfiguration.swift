@@ -48,8 +48,12 @@ package struct CloudConfiguration: Hashable, Sendable {
     }
 
     init?(_ settings: ConfigSettings, layers: ConfigLayers) throws(ConfigurationError) {
-        guard let text = settings.string("apus.cloud.store"), !text.isEmpty else { return nil }
+        let text: String = settings.string("apus.cloud.store") ?? ""
         let isBucket = text.hasPrefix("s3://")
+        if !isBucket, let database = settings.string("apus.table.glue.database"), !database.isEmpty {
+            throw Self.invalid("apus.table.glue.database", layers, "it needs apus.cloud.store=s3://bucket/prefix")
+        }
+        guard !text.isEmpty else { return nil }
         if isBucket {
             self.store = .s3(try Self.bucket(text.dropFirst("s3://".count), settings, layers))
         } else if text.split(separator: "/").first?.hasSuffix(":") == true || text.utf8.contains(0) {

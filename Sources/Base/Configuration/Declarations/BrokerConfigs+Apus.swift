@@ -24,6 +24,9 @@ extension BrokerConfigs {
             "apus.table.delete.delay.ms", .long, "3600000", valid: .atLeast(1000), .low,
             "How long the files of a table's expired snapshot stay, and the default of apus.table.history.ms. "
                 + "Set it above the time of the longest query."),
+        ConfigKey(
+            "apus.table.glue.database", .string, nil, .low,
+            "The database of AWS Glue in which all tables are published, the same on all brokers."),
         // A producer snapshot takes 46 bytes for each producer, and may have 1 GiB.
         ConfigKey(
             "apus.producers.per.partition.max", .int, "1000000", valid: .between(1, 20_000_000), .low,

@@ -15,7 +15,10 @@ extension ObjectStore {
             let client = try S3Client(
                 bucket: bucket, configured: settings.credentials, environment: environment, transport: transport)
             let name = "s3://\(settings.bucket)/\(settings.prefix)".dropLast()
-            return ObjectStore(name: String(name), backend: S3Backend(client))
+            let glue: ObjectStore.GlueCall = { action, body, done in
+                client.callGlue(action, body: body, completion: done)
+            }
+            return ObjectStore(name: String(name), backend: S3Backend(client), callGlue: glue)
         } catch {
             throw S3SettingsError(description: "\(error)")
         }

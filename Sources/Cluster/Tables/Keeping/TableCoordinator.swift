@@ -9,6 +9,7 @@ package struct TableCoordinator: Sendable {
     private var keepers: [TopicID: TableKeeper] = [:]
     /// The sum over the keepers.
     private var memoryBytes = 0
+    private var glue = GluePublisher()
     private var random: SeededRandom
 
     /// The cause of a wait for the store.
@@ -21,6 +22,8 @@ package struct TableCoordinator: Sendable {
         /// The payload of a `TableRequest`.
         case request(ByteSlice, CallID)
         case completed(TableTask, TableStep.Outcome)
+        /// The body is empty after a failure.
+        case glueResponded(ByteSlice, failure: String?)
     }
 
     /// - Parameters:
@@ -39,7 +42,9 @@ package struct TableCoordinator: Sendable {
             for topic in topics { self.addIfOn(topic, context.image) }
             var effects: [TableEffect] = []
             for topic in self.keepers.keys.sorted() { effects += self.change(topic, context) { $0.advance(context) } }
-            return effects
+            return effects + self.glue.tick(context)
+        case .glueResponded(let body, let failure):
+            return self.glue.responded(body, failure: failure, keepers: self.keepers, context)
         case .request(let payload, let call):
             let request: TableRequest
             do {
@@ -62,7 +67,8 @@ package struct TableCoordinator: Sendable {
 
     /// Of the tables that wait or have a remark.
     package func notes(_ context: TableContext) -> [TableNote] {
-        self.keepers.values.compactMap { $0.note(context) }.sorted { $0.topic < $1.topic }
+        let notes: [TableNote] = self.keepers.compactMap { $0.value.note(context, glue: self.glue.problem(of: $0.key)) }
+        return notes.sorted { $0.topic < $1.topic }
     }
 
     private mutating func addIfOn(_ id: TopicID, _ image: MetadataImage) {

@@ -7,6 +7,8 @@ package enum TableEffect: Equatable, Sendable {
     /// Repeat the step until it succeeds, and then report its result. A task has one step at a time.
     case perform(TableStep, TableTask)
     case respond(CallID, TableResponse)
+    /// Send the request to AWS Glue once, and report its response. There is one at a time.
+    case callGlue(action: String, body: JSONValue)
     case inform(TopicID, String)
     case warn(TopicID, String)
 }
@@ -60,6 +62,8 @@ package struct TableContext: Sendable {
     package var strayDelay: Interval?
     /// The memory for the files of all tables.
     package var memoryBytes: Int
+    /// `apus.table.glue.database`; empty if tables are not published.
+    package var glueDatabase = ""
 
     package init(
         image: MetadataImage, now: Instant, time: Timestamp, location: TableLocation, deleteDelay: Interval,

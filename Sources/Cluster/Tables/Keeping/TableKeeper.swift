@@ -26,7 +26,7 @@ struct TableKeeper: Sendable {
     /// The epoch of a record that an earlier coordinator wrote.
     private var recordEpoch: LeaderEpoch?
     /// Nil until this coordinator has committed.
-    private var content: TableContent?
+    private(set) var content: TableContent?
     private var oldestTime: Timestamp?
     private var remark: String?
     private var queue: [(call: CallID, action: TableRequest.Action)] = []
@@ -88,9 +88,11 @@ struct TableKeeper: Sendable {
     var memoryBytes: Int { self.content?.memoryBytes ?? 0 }
 
     /// Nil if there is nothing to say.
-    func note(_ context: TableContext) -> TableNote? {
+    ///
+    /// - Parameter glue: why AWS Glue does not get the table.
+    func note(_ context: TableContext, glue: String?) -> TableNote? {
         guard let topic = context.image.topic(id: self.topic) else { return nil }
-        let cause = self.cause(context.image.tableConfig(ofTopic: topic.name), now: context.now) ?? self.damage
+        let cause = self.cause(context.image.tableConfig(ofTopic: topic.name), now: context.now) ?? self.damage ?? glue
         let remarks: [String?] = [self.growth(of: topic) ?? self.remark, self.doubt]
         let text: String = remarks.compactMap { $0 }.joined(separator: "; ")
         let remark: String? = text.isEmpty ? nil : text

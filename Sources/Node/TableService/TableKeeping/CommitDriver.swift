@@ -89,10 +89,12 @@ final class CommitDriver: Sendable {
         if case .s3(let bucket)? = configuration.cloud?.store {
             location = TableLocation(bucket: bucket.name, prefix: bucket.prefix)
         }
-        return TableContext(
+        var context = TableContext(
             image: self.tier.image, now: self.tier.loop.now, time: self.tier.loop.clock.wall, location: location,
             deleteDelay: configuration.settings.interval("apus.table.delete.delay.ms"),
             strayDelay: configuration.storedStrayDeleteDelay, memoryBytes: self.memoryBytes)
+        context.glueDatabase = configuration.settings.string("apus.table.glue.database") ?? ""
+        return context
     }
 
     private func run() {
@@ -129,6 +131,7 @@ final class CommitDriver: Sendable {
             switch effect {
             case .perform(let step, let task): self.perform(step, for: task)
             case .respond: break
+            case .callGlue(let action, let body): self.callGlue(action, body: body)
             case .inform(let topic, let text): self.tier.services.log.info(text, self.fields(of: topic))
             case .warn(let topic, let text): self.tier.services.log.warn(text, self.fields(of: topic))
             }
@@ -171,6 +174,19 @@ final class CommitDriver: Sendable {
                     objects.after(Self.appendPause, for: self.scope) { self.perform(step, for: task) }
                 }
             }
+        }
+    }
+
+    private func callGlue(_ action: String, body: JSONValue) {
+        guard let call = self.tier.store.callGlue else { preconditionFailure("a node with Glue has a bucket") }
+        call(action, ByteSlice(Array(body.text.utf8))) { result in
+            let event: TableCoordinator.Event
+            switch result {
+            case .success(let bytes): event = .glueResponded(bytes, failure: nil)
+            case .failure(let error): event = .glueResponded(ByteSlice.empty, failure: error.reason)
+            }
+            self.state.withLock { $0.events.append(event) }
+            self.tier.loop.execute { if !self.scope.isCancelled { self.run() } }
         }
     }
 

@@ -7,18 +7,24 @@ import Synchronization
 /// other bytes, so the caller may repeat every request, and does so for as long as it needs the result.
 package final class ObjectStore: Sendable {
     package typealias Completion<Value> = @Sendable (Result<Value, ObjectStoreError>) -> Void
+    /// Called on any thread, with the body of the response.
+    package typealias GlueCompletion = @Sendable (Result<ByteSlice, TransferError>) -> Void
+    package typealias GlueCall = @Sendable (_ action: String, _ body: ByteSlice, @escaping GlueCompletion) -> Void
 
     /// The most bytes that one get returns, and so the most that a put accepts. Stored formats have sizes of 31 bits.
     package static let readBytesMax = 2047 << 20
 
     /// The directory or `s3://bucket/prefix`, for messages.
     package let name: String
+    /// Sends a request to AWS Glue with the credentials of the store; nil unless the store is a bucket.
+    package let callGlue: GlueCall?
     private let backend: any ObjectStoreBackend
     private let tally = Mutex(ObjectStoreStatus())
     private let isStopped = Atomic(false)
 
-    package init(name: String, backend: any ObjectStoreBackend) {
+    package init(name: String, backend: any ObjectStoreBackend, callGlue: GlueCall? = nil) {
         self.name = name
+        self.callGlue = callGlue
         self.backend = backend
     }
 

@@ -17,11 +17,14 @@ final class S3Client: Sendable {
     private static let throttledAttemptLead = 3
 
     let bucket: S3Bucket
+    let environment: [String: String]
+    /// Apart from the lanes, because a response of Glue does not show that the store works.
+    let glue: any S3Transport
     /// By lane.
     private let loops: [any S3Transport]
     /// Reads files and waits for the services that hand out credentials.
     private let renewals: BlockingPool
-    private let credentials: CredentialCache
+    let credentials: CredentialCache
     /// What the server's clock is ahead, in milliseconds.
     private let skew = Atomic<Int64>(0)
 
@@ -38,6 +41,9 @@ final class S3Client: Sendable {
         let chain = CredentialChain(
             configured: configured, environment: environment, tokenService: bucket.tokenService
         ) { loops[ObjectLane.writeAhead.rawValue].wait(for: bucket.trustingEndpoint($0)) }
+        let glue = try TransferLoop(name: "glue", connectionsMax: 1, isBackground: true)
+        self.glue = transport ?? glue
+        self.environment = environment
         self.bucket = bucket
         self.loops = loops
         self.renewals = renewals
@@ -51,6 +57,7 @@ final class S3Client: Sendable {
 
     func stop() {
         for loop in self.loops { loop.stop() }
+        self.glue.stop()
         self.renewals.stopWithoutWaiting()
     }
 
@@ -86,7 +93,7 @@ final class S3Client: Sendable {
         }
     }
 
-    private var now: Timestamp { Timestamp(WallClock.now().rawValue + self.skew.load(ordering: .relaxed)) }
+    var now: Timestamp { Timestamp(WallClock.now().rawValue + self.skew.load(ordering: .relaxed)) }
 
     private func value<Value>(
         of outcome: TransferLoop.Outcome, _ credentials: Credentials, read: (WebResponse) throws(S3Failure) -> Value?

@@ -18,14 +18,16 @@ package struct Credentials: Equatable, Sendable {
     }
 }
 
-/// Signs requests to S3 with AWS Signature Version 4. That of libcurl 7.88 is wrong for many of them.
+/// Signs requests with AWS Signature Version 4. That of libcurl 7.88 is wrong for many requests to S3.
 package struct RequestSigner: Sendable {
     private let credentials: Credentials
     private let region: String
+    private let service: String
 
-    package init(credentials: Credentials, region: String) {
+    package init(credentials: Credentials, region: String, service: String = "s3") {
         self.credentials = credentials
         self.region = region
+        self.service = service
     }
 
     /// The query as it is both sent and signed.
@@ -50,7 +52,7 @@ package struct RequestSigner: Sendable {
             method, path, query, sorted.map { "\($0):\($1)\n" }.joined(), names, headers["x-amz-content-sha256"] ?? "",
         ]
         let hash = Digest.sha256([ByteSlice(Array(canonical.joined(separator: "\n").utf8))])?.hexadecimal ?? ""
-        let scopeParts = [String(date.prefix(8)), self.region, "s3", "aws4_request"]
+        let scopeParts = [String(date.prefix(8)), self.region, self.service, "aws4_request"]
         let scope = scopeParts.joined(separator: "/")
         let key = scopeParts.reduce(Array("AWS4\(self.credentials.secret)".utf8)) { Digest.hmac(key: $0, $1).bytes }
         let signature = Digest.hmac(key: key, "AWS4-HMAC-SHA256\n\(date)\n\(scope)\n\(hash)").hexadecimal
