@@ -28,9 +28,12 @@ setup-verify: setup-build
 	scripts/setup.sh --packaging
 
 # The readers of `make verify PARTS=tables`. They are large, so `make setup` leaves them out.
-setup-readers:
+setup-readers: .local/trino/bin/trino-server
 	test -x .local/readers/bin/pip || python3 -m venv .local/readers
 	.local/readers/bin/pip install --quiet --disable-pip-version-check --no-compile -r scripts/clients.txt -r scripts/readers.txt
+.local/trino/bin/trino-server:
+	@command -v micromamba >/dev/null || { echo "setup-readers: install micromamba, which gets Trino from conda-forge" >&2; exit 1; }
+	micromamba create --yes --prefix "$(CURDIR)/.local/trino" --override-channels --channel conda-forge trino-server=434
 
 # The S3 servers of `make verify PARTS=stores`.
 setup-stores: .local/stores/bin/minio

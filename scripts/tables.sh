@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Reads the tables of .build/debug/apus, or $APUS, with PyIceberg, ClickHouse and Polars. Run `make setup-readers setup-stores`
-# first. Arguments are passed to pytest: `-k 'not minio'` needs no S3 server.
+# Reads the tables of .build/debug/apus, or $APUS, with PyIceberg, ClickHouse, Polars and Trino. Run
+# `make setup-readers setup-stores` first. Arguments are passed to pytest: `-k 'not minio and not trino'` needs no S3 server.
 set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
 
