@@ -175,7 +175,7 @@ package struct IcebergCatalog: Sendable {
 
     /// A hidden table looks like a missing one. The name of a missing one does not tell which topic's ACLs would apply.
     ///
-    /// Spark asks for `topics.orders.files` as a table of another namespace, and tries `topics.orders` only after this error.
+    /// Spark looks for `topics.orders.files` in another namespace, and tries `topics.orders` only after this error.
     private func entry(named name: String, in namespace: String, for caller: Caller) throws(CatalogError) -> Entry {
         guard namespace == Self.namespace else {
             throw CatalogError(404, type: "NoSuchTableException", "All tables are in '\(Self.namespace)'.")
