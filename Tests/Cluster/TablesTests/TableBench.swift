@@ -14,6 +14,7 @@ final class TableBench {
     /// After this many steps, all others hang.
     var stepsLeft = Int.max
     var fileBytes: Int64 = 100
+    var glue = FakeGlue()
     var context = TableContext(
         image: MetadataImage(), now: Instant(nanoseconds: 0), time: 1_000_000, location: .directory,
         deleteDelay: .seconds(100), strayDelay: .seconds(1000), memoryBytes: 1 << 30)
@@ -168,14 +169,19 @@ final class TableBench {
         let metadata = try self.metadata()
         var found: [TableKey] = []
         for snapshot in metadata.snapshots {
-            found = []
-            for manifest in try ManifestFile.list(in: self.read(snapshot.manifestList)) {
-                found += try ManifestFile.entries(in: self.read(manifest.key)).map { $0.file.key }
-            }
+            found = try self.entries(of: snapshot).filter { $0.status != .deleted }.map { $0.file.key }
             for key in found { _ = try self.read(key) }
         }
         #expect(found.sorted() == files.sorted())
         #expect(metadata.currentSnapshot?.summary["apus.positions"] == "0:\(offset):3")
+    }
+
+    func entries(of snapshot: TableSnapshot) throws -> [ManifestEntry] {
+        var entries: [ManifestEntry] = []
+        for manifest in try ManifestFile.list(in: self.read(snapshot.manifestList)) {
+            entries += try ManifestFile.entries(in: self.read(manifest.key))
+        }
+        return entries
     }
 
     func metadata() throws -> TableMetadata {
@@ -199,6 +205,9 @@ final class TableBench {
                 let outcome = self.perform(step, in: TableKey.folder(of: task.topic.uuid))
                 effects += self.machine.handle(.completed(task, outcome), self.context)
             case .respond(_, let response): last = response
+            case .callGlue(let action, let body):
+                guard let event = self.glue.respond(to: action, body) else { continue }
+                effects += self.machine.handle(event, self.context)
             case .perform, .inform, .warn: break
             }
         }

@@ -27,7 +27,7 @@ struct TableKeeper: Sendable {
     /// The epoch of a record that an earlier coordinator wrote.
     private var recordEpoch: LeaderEpoch?
     /// Nil until this coordinator has committed.
-    private var content: TableContent?
+    private(set) var content: TableContent?
     private var oldestTime: Timestamp?
     private var remark: String?
     private var queue: [(call: CallID, action: TableRequest.Action)] = []
@@ -91,9 +91,11 @@ struct TableKeeper: Sendable {
     var memoryBytes: Int { self.content?.memoryBytes ?? 0 }
 
     /// Nil if there is nothing to say.
-    func note(_ context: TableContext) -> TableNote? {
+    ///
+    /// - Parameter glue: why AWS Glue does not get the table.
+    func note(_ context: TableContext, glue: String?) -> TableNote? {
         guard let topic = context.image.topic(id: self.topic) else { return nil }
-        let cause = self.cause(context.image.tableConfig(ofTopic: topic.name), now: context.now) ?? self.damage
+        let cause = self.cause(context.image.tableConfig(ofTopic: topic.name), now: context.now) ?? self.damage ?? glue
         let remarks: [String?] = [self.growth(of: topic) ?? self.remark, self.doubt]
         let text: String = remarks.compactMap { $0 }.joined(separator: "; ")
         let remark: String? = text.isEmpty ? nil : text
@@ -337,12 +339,10 @@ struct TableKeeper: Sendable {
 
     // MARK: - Commits
 
-    /// Begins a generation, without the snapshots that were replaced before the delay.
+    /// Begins a generation.
     private mutating func renew(_ content: TableContent, _ context: TableContext) {
         var draft = TableDraft(content)
         draft.content.key.generation += 1
-        let limit = context.time.rawValue - context.deleteDelay.milliseconds
-        draft.content.metadata.expire(keeping: 1 + content.metadata.snapshots.count(where: { $0.timestampMs > limit }))
         if content.metadata.snapshots.count > 1 { self.hasChanged = true }
         self.commit(draft, calls: [], context)
     }
@@ -386,7 +386,12 @@ struct TableKeeper: Sendable {
     /// The metadata file follows all that it names, and the record follows it. A kill before the record leaves only orphans.
     private mutating func commit(_ draft: TableDraft, calls: [Caller], _ context: TableContext) {
         do {
-            let commit = try TableCommit(draft, at: context.time, shareBytes: self.shareBytes, seed: self.random.next())
+            var commit = try TableCommit(draft, at: context.time, seed: self.random.next())
+            // The topic can vanish while its table loads.
+            if let topic = context.image.topic(id: self.topic) {
+                let config = context.image.tableConfig(ofTopic: topic.name)
+                commit.expire(at: context.time, config: config, delay: context.deleteDelay, shareBytes: self.shareBytes)
+            }
             let record = TableRecord.Value.committed(commit.content.summary)
             var steps = commit.objects.sorted { $0.key < $1.key }.map { TableStep.put($0.key, $0.value) }
             steps.append(.look)
