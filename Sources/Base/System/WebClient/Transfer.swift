@@ -194,6 +194,11 @@ final class Transfer {
 
     /// - Returns: false if the body is too long.
     private func receiveBody(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        guard let filter = self.request.filter else { return self.keep(bytes) }
+        return filter(Array(bytes)).withUnsafeBytes { self.keep($0) }
+    }
+
+    private func keep(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard let source = bytes.baseAddress else { return true }
         let count = min(bytes.count, self.request.responseBytesMax - self.bodyCount)
         let needed = self.bodyCount + count

@@ -13,6 +13,8 @@ package struct WebRequest: Sendable {
     package var responseBytesMax = 1 << 20
     /// Whether a response that is too long counts, with the beginning of its body.
     package var cutsLongResponse = false
+    /// Gets each part of the response's body in order, and returns what to keep. Only that counts against the limit.
+    package var filter: (@Sendable ([UInt8]) -> [UInt8])?
     /// For the whole transfer. The default is enough for 2 GiB at 600 kB/s.
     package var timeout = Interval.seconds(3600)
     package var proxy = WebProxy.direct

@@ -44,13 +44,15 @@ struct SecretTexts: Sendable {
         var budget = Self.comparisonsPerByte * bytes.count
         var result: [UInt8] = []
         var hiddenEnd = 0
+        // The cut of a line can leave the beginning of a secret.
+        let cut: Int = message.hasSuffix(TraceCutter.mark) ? bytes.count - TraceCutter.mark.utf8.count : Int.max
         for index in bytes.indices {
             let wasHidden = index < hiddenEnd
             for secret in self.secrets[bytes[index]] ?? [] {
                 let countMax = min(secret.count, bytes.count - index)
                 var count = 1
                 while count < countMax, secret[count] == bytes[index + count] { count += 1 }
-                if count == secret.count { hiddenEnd = max(hiddenEnd, index + count) }
+                if count == secret.count || index + count >= cut { hiddenEnd = max(hiddenEnd, index + count) }
                 budget -= count
                 guard budget >= 0 else { return Self.mark }
             }

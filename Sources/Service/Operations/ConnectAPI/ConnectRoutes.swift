@@ -15,9 +15,16 @@ package struct ConnectRoutes: Sendable {
     let inspector: InspectorService?
     private let transport: any ConnectTransport
     /// Apart from the node's turns, so that workers which hang delay no other route.
-    private let turns = AccountTurns(runningMax: 4)
+    private let turns = KeyedTurns<TurnKey>(runningMax: 4)
     /// By cluster and connector. A worker confirms all patches that overlap, but may keep only one of them.
     private let changeTurns = KeyedTurns<String>(runningMax: 1)
+
+    /// A request waits only for those of its own kind, so slow validations delay neither a read nor a pause.
+    private struct TurnKey: Hashable, Sendable {
+        let account: Account
+        let cluster: String
+        let right: AccessOperation
+    }
 
     /// Makes the response without secrets. It gets the request for the worker, which has no body yet, and the name of
     /// the connector, if the path has one.
@@ -335,7 +342,8 @@ package struct ConnectRoutes: Sendable {
     func withSession<Value>(
         _ name: String, _ right: AccessOperation, _ call: Call, _ work: (ConnectSession) async throws -> Value
     ) async throws -> Value {
-        try await self.turns.run(for: call.caller.account) { () async throws -> Value in
+        let key = TurnKey(account: call.caller.account, cluster: name, right: right)
+        return try await self.turns.run(for: key) { () async throws -> Value in
             let cluster = Self.cluster(named: name, call)
             if !call.allows(right, on: .group, cluster.group) { try call.require(right, on: .group, cluster.group) }
             try self.requireEnabled(call)

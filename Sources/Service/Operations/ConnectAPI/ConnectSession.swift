@@ -184,8 +184,13 @@ final class ConnectSession {
         guard let connector else { return nil }
         let isSink: Bool = connector["type"]?.string == "sink"
         guard self.mayReadRecords(of: connector["config"], isSink: isSink) else { return nil }
-        if isSink, !tasks.isEmpty, try await !self.mayReadRecords(ofTasks: tasks, ofSink: name) { return nil }
-        return try await self.secrets(of: connector["config"])
+        do {
+            if isSink, !tasks.isEmpty, try await !self.mayReadRecords(ofTasks: tasks, ofSink: name) { return nil }
+            return try await self.secrets(of: connector["config"])
+        } catch let failure as ConnectFailure where failure.mayHaveArrived {
+            // The configs of one connector's tasks can be too large, which must not fail a list of all connectors.
+            return nil
+        }
     }
 
     /// A task and its trace can remain from an earlier config, or from a deleted connector of the same name.

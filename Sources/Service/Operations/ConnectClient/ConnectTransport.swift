@@ -26,6 +26,13 @@ package struct ConnectRequest: Hashable, Sendable {
     /// and its leader would then act on the connector `a`.
     var forbidsForwarding: Bool { self.path.hasPrefix("/connectors/") && self.path.contains("%3B") }
 
+    /// Whether the response lists connectors or has states, so that its strings may be cut. Other responses can have a
+    /// config or offsets, which a caller may store again.
+    var mayBeCut: Bool {
+        let route = self.path.prefix(while: { $0 != "?" })
+        return route == "/connectors" || route.hasSuffix("/status") || route.hasSuffix("/restart")
+    }
+
     /// `/connectors/NAME`
     package static func path(ofConnector name: String) -> String {
         "/connectors/" + name.percentEncoded(keeping: "-._")

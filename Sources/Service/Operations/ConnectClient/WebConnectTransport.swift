@@ -1,3 +1,4 @@
+import API
 package import Configuration
 import Core
 import Glibc
@@ -7,7 +8,7 @@ import System
 /// Calls workers over HTTP. A cluster has threads only while it has requests. Thread-safe.
 package final class WebConnectTransport: ConnectTransport {
     private let allowedURLs: [String]
-    /// By the name of the cluster.
+    /// By the name of the cluster. Requests with a body have a second queue: a plugin checks them, which can take minutes.
     private let queues = Mutex<[String: Queue]>([:])
 
     private struct Job: Sendable {
@@ -21,7 +22,7 @@ package final class WebConnectTransport: ConnectTransport {
     private struct Queue {
         var jobs: [Job] = []
         var threadCount = 0
-        /// The index of the URL that is tried first.
+        /// The index of the URL that is tried first. The first queue has it for both, so a read follows its change.
         var preferred = 0
     }
 
@@ -34,7 +35,7 @@ package final class WebConnectTransport: ConnectTransport {
     private static let readTimeout = Interval.seconds(20)
     /// A worker gives up after 90 seconds.
     private static let changeTimeout = Interval.seconds(100)
-    /// Enough for the traces of a thousand failed tasks.
+    /// After the traces are cut.
     private static let responseBytesMax = 16 << 20
     /// A tree of small values takes far more memory than its text.
     private static let responseValuesMax = 500_000
@@ -67,10 +68,11 @@ package final class WebConnectTransport: ConnectTransport {
         precondition(request.path.hasPrefix("/") && request.path.isVisibleASCII, "the path must be encoded")
         let deadline: Instant = MonotonicClock.now() + Self.searchTimeout
         let job = Job(request: request, cluster: cluster, deadline: deadline, completion: completion)
+        let name: String = request.body == nil ? cluster.name : "\(cluster.name)/bodies"
         let needsThread = self.queues.withLock { queues -> Bool? in
-            if queues.count > ConnectCluster.countMax { queues = queues.filter { $0.value.threadCount > 0 } }
-            var queue = queues.removeValue(forKey: cluster.name) ?? Queue()
-            defer { queues[cluster.name] = queue }
+            if queues.count > 2 * ConnectCluster.countMax { queues = queues.filter { $0.value.threadCount > 0 } }
+            var queue = queues.removeValue(forKey: name) ?? Queue()
+            defer { queues[name] = queue }
             guard queue.jobs.count < Self.waitingCountMax else { return nil }
             queue.jobs.append(job)
             guard queue.threadCount < Self.threadCountMax else { return false }
@@ -85,15 +87,15 @@ package final class WebConnectTransport: ConnectTransport {
         do {
             _ = try WorkerThread(name: "connect") {
                 pthread_detach(pthread_self())
-                while let next = self.takeJob(of: cluster.name) { next.completion(self.perform(next)) }
+                while let next = self.takeJob(of: name) { next.completion(self.perform(next)) }
             }
         } catch {
             let failure = ConnectFailure("\(error)", mayHaveArrived: false)
-            while let next = self.takeJob(of: cluster.name) { next.completion(.failure(failure)) }
+            while let next = self.takeJob(of: name) { next.completion(.failure(failure)) }
         }
     }
 
-    /// After nil, the calling thread no longer counts as one of the cluster.
+    /// After nil, the calling thread no longer counts as one of the queue.
     private func takeJob(of name: String) -> Job? {
         self.queues.withLock { queues -> Job? in
             if queues[name]?.jobs.isEmpty == false { return queues[name]?.jobs.removeFirst() }
@@ -140,6 +142,11 @@ package final class WebConnectTransport: ConnectTransport {
         web.timeout = timeout
         web.responseBytesMax = Self.responseBytesMax
         web.headers = ["accept": "application/json", "content-type": "application/json"]
+        let cutter = Mutex(TraceCutter())
+        web.filter = { [mayBeCut = request.mayBeCut] (part: [UInt8]) -> [UInt8] in
+            let cut: [UInt8] = cutter.withLock { $0.take(part) }
+            return mayBeCut ? cut : part
+        }
         if let password = cluster.password {
             let login = Base64.encode(Array("\(ConnectCluster.user):\(password)".utf8))
             web.headers["authorization"] = "Basic " + String(decoding: login, as: UTF8.self)
@@ -153,14 +160,20 @@ package final class WebConnectTransport: ConnectTransport {
                 "\(origin) refuses the brokers' login; set apus.connect.cluster.\(cluster.name).password")
         }
         let bytes = response.body.array
-        let separators = Array(",[{".utf8)
-        guard bytes.count <= Self.responseValuesMax || bytes.count(where: separators.contains) <= Self.responseValuesMax
-        else { throw ConnectFailure("\(origin): the response has more than \(Self.responseValuesMax) values") }
-        let body: JSONValue? = bytes.isEmpty ? JSONValue.null : JSONValue(bytes)
+        guard cutter.withLock({ $0.valueCount }) <= Self.responseValuesMax else {
+            throw ConnectFailure("\(origin): the response has more than \(Self.responseValuesMax) values")
+        }
+        let body: JSONValue? = bytes.isEmpty ? JSONValue.null : JSONValue(bytes) ?? Self.object(byExactNames: bytes)
         let result = ConnectResponse(status: response.status, body: body ?? .null)
         guard result.isSuccess ? body != nil : (400..<600).contains(result.status) else {
             throw ConnectFailure("\(origin) does not answer like a worker; its status is \(result.status)")
         }
         return result
+    }
+
+    /// Two connectors can have names that are equal only for Swift, such as `é` in one scalar and in two.
+    private static func object(byExactNames bytes: [UInt8]) -> JSONValue? {
+        var reader = JSONReader<APIError>(bytes, dialect: .strict)
+        do { return try reader.peek() == .object ? reader.value() : nil } catch { return nil }
     }
 }
