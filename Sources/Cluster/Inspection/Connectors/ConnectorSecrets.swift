@@ -20,8 +20,19 @@ package struct ConnectorSecrets: Sendable {
 
     /// Stands for a message that may quote a resolved reference.
     package static let withheld =
-        "[the message may quote a referenced secret; check that the workers can read that secret, "
-        + "or start them with --log-messages (in the chart: logMessages)]"
+        "[the whole message is not shown, because the config refers to secrets; "
+        + "workers log it with --log-messages (in the chart: logMessages)]"
+    /// The beginnings of exceptions from Kafka's clients, TLS and sockets. That code gets no password of a connector.
+    private static let plainExceptions: [String] =
+        ["Topic", "Unknown", "Group", "Cluster", "Transaction", "Timeout", "RecordTooLarge", "InvalidTopic", "Ssl"]
+        .map { (start: String) -> String in "org.apache.kafka.common.errors.\(start)" }
+        + ["javax.net.ssl.", "java.security.cert.", "sun.security.", "java.net.Connect", "java.net.Socket"]
+    /// Usual causes in the messages of any code. Naming one shows nothing else of the message.
+    private static let plainPhrases = [
+        "authentication failed", "access denied", "permission denied", "not authorized", "does not exist", "not found",
+        "refused", "connection attempt failed", "unknownhost", "timed out", "certificate", "pkix", "ssl", "pg_hba.conf",
+        "wal_level", "replication slot", "publication", "binlog", "schemas.enable", "magic byte", "no space left",
+    ]
     /// The keys that are shown even if the definitions are unknown.
     private static let plainKeys = Set(
         ["name", "connector.class", "topics", "topics.regex", "tasks.max", ConnectorChange.groupKey] + TaskBounds.keys)
@@ -112,20 +123,30 @@ package struct ConnectorSecrets: Sendable {
             let name: String = self.config["connector.class"]?.string ?? ""
             return "the worker has no connector class '\(name.excerpt)'; install it, or see 'apus connectors plugins'"
         }
-        return self.referring.isEmpty ? self.texts.removed(from: message) : Self.withheld
+        return self.referring.isEmpty ? self.texts.removed(from: message) : Self.mentions(in: message) + Self.withheld
+    }
+
+    /// The `plainPhrases` in a message, as the beginning of a text.
+    private static func mentions(in message: String) -> String {
+        let lowered = message.lowercased()
+        let phrases: [String] = Self.plainPhrases.filter { lowered.contains($0) }
+        return phrases.isEmpty ? "" : "it mentions '\(phrases.joined(separator: "', '"))'; "
     }
 
     /// The offsets of a connector, with a mark in place of each text that may contain a secret.
     ///
     /// A source may store any part of its config. With references, only the texts that the config shows are safe.
-    package func shown(offsets: JSONValue) -> JSONValue {
+    ///
+    /// - Parameter mayChange: whether the caller may change connectors. It must be able to save and set offsets, and
+    ///   could send any referenced secret to itself.
+    package func shown(offsets: JSONValue, mayChange: Bool) -> JSONValue {
         let values: [String] = self.config.compactMap { self.hidden.contains($0.key) ? nil : $0.value.string }
         var safe = Set(values)
         for value in values { safe.formUnion(value.split(separator: ",").map { $0.trimmed }) }
         func isSafe(_ text: String) -> Bool {
             if safe.contains(text) { return true }
             // Offsets outlive a config, so they may also have an earlier password.
-            return self.referring.isEmpty && self.texts.removed(from: text) == text
+            return (self.referring.isEmpty || mayChange) && self.texts.removed(from: text) == text
                 && SecretTexts.passwords(in: text).isEmpty
         }
         func masked(_ value: JSONValue) -> JSONValue {
@@ -162,7 +183,10 @@ package struct ConnectorSecrets: Sendable {
             }
             let head = (line.hasPrefix(Self.causeMark) ? Self.causeMark : "") + name
             let message = String(decoding: line.utf8.dropFirst(head.utf8.count + 1), as: UTF8.self).trimmed
-            return message.isEmpty ? head : "\(head): \(self.shown(message: message))"
+            guard !message.isEmpty else { return head }
+            let isPlain = Self.plainExceptions.contains { name.hasPrefix($0) }
+            let isWhole = isPlain && SecretTexts.passwords(in: message).isEmpty
+            return "\(head): \(isWhole ? self.texts.removed(from: message) : self.shown(message: message))"
         }
         return lines.joined(separator: "\n")
     }
@@ -207,10 +231,10 @@ package struct ConnectorSecrets: Sendable {
         let value: String = self.config[key]?.string ?? "null"
         let head = "Invalid value \(value) for configuration \(key): "
         let reason = String(error.trimmingPrefix(head))
-        guard self.referring.isEmpty || Self.plainErrors.contains(where: { reason.hasPrefix($0) }) else {
-            return "is not accepted; the reason may quote a referenced secret, so validate without references to see it"
+        guard !self.referring.isEmpty, !Self.plainErrors.contains(where: { reason.hasPrefix($0) }) else {
+            return self.texts.removed(from: error)
         }
-        return self.texts.removed(from: error)
+        return "is not accepted: \(Self.mentions(in: error))validate without references to see the whole reason"
     }
 
     // MARK: Traces

@@ -119,7 +119,8 @@ package struct ConnectRoutes: Sendable {
             },
             self.read("/offsets", "getConnectorOffsets", .describeConfigs, "Show the offsets.") { session, body, name in
                 guard let secrets = try await session.secrets(ofConnector: name) else { throw Self.missing(name) }
-                return try await session.call.compute { secrets.shown(offsets: body) }
+                let mayChange: Bool = session.call.allows(.alterConfigs, on: .group, session.cluster.group)
+                return try await session.call.compute { secrets.shown(offsets: body, mayChange: mayChange) }
             },
             self.read("/topics", "listConnectorTopics", .describe, "List the topics in use.") { _, body, _ in body },
         ]

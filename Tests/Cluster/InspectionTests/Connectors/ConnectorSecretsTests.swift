@@ -112,11 +112,57 @@ struct ConnectorSecretsTests {
         let start = #"[{"kafka_topic":"t","table":"b","at":7},"[hidden]","[hidden]","[hidden]","#
         let offsets = try JSONValue(parsing: Array(text.utf8))
         #expect(ConnectorSecrets.refusal(ofOffsets: offsets) == nil)
-        for (pin, last) in [("hunter2", "log.3"), ("${dir:/s:pin}", "[hidden]")] {
-            let shown = self.secrets(["pin": pin, "tables": "a, b"]).shown(offsets: offsets)
+        for (pin, last, mayChange) in [("hunter2", "log.3", true), ("${dir:/s:pin}", "[hidden]", false)] {
+            let shown = self.secrets(["pin": pin, "tables": "a, b"]).shown(offsets: offsets, mayChange: mayChange)
             #expect(shown.text == "\(start)\"\(last)\"]")
             #expect(ConnectorSecrets.refusal(ofOffsets: shown) != nil)
         }
+    }
+
+    @Test("a user who may change a connector with a reference can save and set its offsets")
+    func savedOffsets() {
+        let secrets = self.secrets(["pin": "${dir:/s:pin}"])
+        let offsets = JSONValue.object(["file": .string("mysql-bin.000003"), "snapshot": .string("INITIAL")])
+        #expect(secrets.shown(offsets: offsets, mayChange: true) == offsets)
+        #expect(secrets.shown(offsets: .string("x://u:hunter2@h"), mayChange: true) == .string("[hidden]"))
+    }
+
+    @Test("with a reference, a harmless cause is shown, and a usual one is named")
+    func harmlessCauses() {
+        let secrets = self.secrets(["pin": "${dir:/s:pin}"])
+        let harmless = [
+            "org.apache.kafka.common.errors.TopicAuthorizationException: Not authorized to access topics: [shop.a]",
+            "org.apache.kafka.common.errors.TimeoutException: Topic a not present in metadata after 60000 ms.",
+            "javax.net.ssl.SSLHandshakeException: PKIX path building failed",
+        ]
+        for trace in harmless { #expect(secrets.shown(trace: trace) == trace) }
+        let named = "a.SQLException: it mentions 'authentication failed'; \(ConnectorSecrets.withheld)"
+        #expect(secrets.shown(trace: "a.SQLException: Authentication failed with hunter2") == named)
+        #expect(!secrets.shown(trace: "java.net.ConnectException: x://u:hunter2@h").contains("hunter2"))
+    }
+
+    @Test("the cut of a line leaves no beginning of a secret")
+    func cutSecret() {
+        #expect(self.secrets(["pin": "hunter2"]).shown(message: "bad hunt…") == "bad [hidden]…")
+    }
+
+    @Test("a new connector gets converters with schemas, and no change switches a format by omission")
+    func converters() {
+        func change(_ values: [String: String?], after stored: ConnectorConfig?, adds: Bool = true) -> ConnectorChange {
+            let secrets = stored.map { ConnectorSecrets($0, definitions: [:]) }
+            return ConnectorChange(self.config(values), isPatch: false, stored: secrets, group: nil, addsSchemas: adds)
+        }
+        let new: ConnectorConfig = change([:], after: nil).config
+        for side in ["key", "value"] {
+            #expect(new["\(side).converter"]?.string == "org.apache.kafka.connect.json.JsonConverter")
+            #expect(new["\(side).converter.schemas.enable"]?.string == "true")
+        }
+        #expect(new["value.converter.replace.null.with.default"]?.string == "false")
+        #expect(change([:], after: nil, adds: false).config == self.config([:]))
+        #expect(change([:], after: self.config([:])).changed.isEmpty)
+        #expect(change([:], after: new, adds: false).changed.isEmpty)
+        let own = change(["key.converter": "a.Avro", "value.converter.schemas.enable": "false"], after: nil)
+        #expect(own.config == self.config(["key.converter": "a.Avro", "value.converter.schemas.enable": "false"]))
     }
 
     @Test("a stored secret is kept only while nothing but the tasks changes", arguments: [false, true])
