@@ -300,6 +300,21 @@ def test_configs_add_to_those_for_connect(render):
     assert variables(objects)["KAFKA_APUS_CONNECT_ALLOWED_URLS"] == "http://kafka-connect-etl.default.svc.cluster.local:8083,http://a:1"
 
 
+@pytest.mark.parametrize("config, is_own", [("a: b", False), ("value.converter.schema.registry.url: 'https://other'", True)])
+def test_converters_get_the_registry_and_schemas_unless_the_values_choose_others(render, config, is_own):
+    objects = render(SECURE + connect(f"topicPrefixes: [shop.], config: {{{config}}}") + "console: {enabled: true}")
+    files = objects["ConfigMap/kafka-connect-etl"]["data"]
+    lines = set(files["worker.properties"].splitlines())
+    registry = {"value.converter.schema.registry.url=https://kafka-console:8080",
+                "value.converter.schema.registry.ssl.truststore.location=/etc/apus/ca/ca.crt",
+                "value.converter.basic.auth.credentials.source=SASL_INHERIT"}
+    assert registry & lines == (set() if is_own else registry)
+    assert "value.converter.schemas.enable=false" in lines, "running connectors keep their format"
+    assert f"apus.connect.cluster.etl.inline.schemas={str(not is_own).lower()}" in json.dumps(objects)
+    created = {(rule["pattern"], rule["name"]) for rule in yaml.safe_load(files["access.yaml"]) if "create" in rule.get("operations", [])}
+    assert created == {("prefixed", "shop."), ("prefixed", "__debezium-heartbeat.shop."), ("literal", "__debezium-heartbeat.shop")}
+
+
 def test_keda_alone_sets_the_number_of_workers(render):
     objects = render(connect("maxReplicas: 4, prometheusUrl: 'http://a'", "acme.etl"))
     spec = objects["ScaledObject/kafka-connect-acme-etl"]["spec"]

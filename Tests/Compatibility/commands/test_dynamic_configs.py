@@ -66,6 +66,7 @@ OWN_VALUES = {
     "apus.failover.silence.ms": ("60000", "49"),
     "apus.cloud.identity": ("AAAAAAAAAAAAAAAAAAAAZA", "x"),
     "apus.connect.cluster.*.group": ("workers", None),
+    "apus.connect.cluster.*.inline.schemas": ("true", "1"),
     "apus.connect.cluster.*.password": ("p", None),
     "apus.connect.cluster.*.sink.group.prefix": ("shop.", None),
     "apus.connect.cluster.*.topics": ("configs,offsets", None),

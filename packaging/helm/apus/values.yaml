@@ -120,7 +120,7 @@ connect: {}
 #     secretName: ""
 #     # Sets no password on the port, so that only the NetworkPolicy protects the connectors and their secrets.
 #     openPort: false
-#     # With sasl, the connectors may read and write these topics.
+#     # With sasl, the connectors may create, read and write these topics.
 #     topicPrefixes: []
 #     # A Secret whose keys the connectors name as ${dir:/etc/kafka/secrets:KEY}.
 #     filesSecret: ""

@@ -9,6 +9,8 @@ package struct ConnectCluster: Hashable, Sendable {
     /// It must not appear in a log, an error or a response.
     package var password: String?
     package var sinkGroupPrefix: String?
+    /// Whether a new connector that names no converter gets JSON with inline schemas.
+    package var addsSchemas = false
     package var tasksPerWorker = 8
     /// The workers' own topics, if they do not have the usual names.
     package var topics: [String] = []
@@ -24,6 +26,7 @@ package struct ConnectCluster: Hashable, Sendable {
     private static let groupKey = "apus.connect.cluster.*.group"
     private static let passwordKey = "apus.connect.cluster.*.password"
     private static let prefixKey = "apus.connect.cluster.*.sink.group.prefix"
+    private static let schemasKey = "apus.connect.cluster.*.inline.schemas"
     private static let tasksKey = "apus.connect.cluster.*.tasks.per.worker"
     private static let topicsKey = "apus.connect.cluster.*.topics"
 
@@ -55,6 +58,7 @@ package struct ConnectCluster: Hashable, Sendable {
         self.group = value(Self.groupKey) ?? name
         self.password = value(Self.passwordKey)
         self.sinkGroupPrefix = value(Self.prefixKey)
+        self.addsSchemas = value(Self.schemasKey)?.lowercased() == "true"
         self.topics = (value(Self.topicsKey) ?? "").split(separator: ",").map { $0.trimmed }
         if let count = Int16(value(Self.tasksKey) ?? ""), count > 0 { self.tasksPerWorker = Int(count) }
     }
@@ -66,6 +70,7 @@ package struct ConnectCluster: Hashable, Sendable {
             Self.urlsKey: self.urls.joined(separator: ","), Self.groupKey: self.group,
             Self.passwordKey: self.password, Self.prefixKey: self.sinkGroupPrefix,
             Self.tasksKey: "\(self.tasksPerWorker)", Self.topicsKey: topics,
+            Self.schemasKey: self.addsSchemas ? "true" : nil,
         ]
         return values.map { (key: Self.key($0.key, self.name), value: $0.value) }
     }

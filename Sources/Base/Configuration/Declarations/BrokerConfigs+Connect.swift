@@ -21,6 +21,9 @@ extension BrokerConfigs {
             "apus.connect.cluster.*.sink.group.prefix", .string, nil, .low, update: .clusterWide,
             "The consumer group of a new sink is this prefix and the sink's name. Without it, the prefix is connect-."),
         ConfigKey(
+            "apus.connect.cluster.*.inline.schemas", .boolean, "false", .low, update: .clusterWide,
+            "Whether a new connector that names no converter gets JSON with inline schemas, for keys and values."),
+        ConfigKey(
             "apus.connect.cluster.*.tasks.per.worker", .int, "8", valid: .between(1, 10_000), .low,
             update: .clusterWide, "The number of tasks for which one worker is wanted."),
         ConfigKey(

@@ -11,12 +11,20 @@ package struct ConnectorChange: Sendable {
 
     /// Names the consumer group of a sink.
     package static let groupKey = "consumer.override.group.id"
+    /// The keys that a connector can have although no request has named them.
+    package static let addedKeys: [String] =
+        [Self.groupKey] + Self.converters.flatMap { Array(Self.withSchemas($0).keys) }
+    private static let converters = ["key.converter", "value.converter"]
 
     /// - Parameters:
     ///   - requested: null keeps a stored value. In a patch, it removes a value that is not secret.
     ///   - stored: nil for a new connector.
     ///   - group: the consumer group of a new sink that names none.
-    package init(_ requested: ConnectorConfig, isPatch: Bool, stored: ConnectorSecrets?, group: String?) {
+    ///   - addsSchemas: whether a new connector that names no converter gets JSON with inline schemas.
+    package init(
+        _ requested: ConnectorConfig, isPatch: Bool, stored: ConnectorSecrets?, group: String?,
+        addsSchemas: Bool = false
+    ) {
         let old: ConnectorConfig = stored?.config ?? [:]
         let hidden: Set<String> = stored?.hidden ?? []
         var config: ConnectorConfig = isPatch ? old : [:]
@@ -35,6 +43,13 @@ package struct ConnectorChange: Sendable {
         let isNewSink = stored == nil && (config["topics"] != nil || config["topics.regex"] != nil)
         if let group, config[Self.groupKey] == nil, isNewSink { config[Self.groupKey] = JSONValue.string(group) }
         if config[Self.groupKey] == nil { config[Self.groupKey] = old[Self.groupKey] }
+        // The format is in the connector's config and not in the workers', so that a running connector keeps its own.
+        for key in Self.converters where config[key] == nil {
+            let added: ConnectorConfig = Self.withSchemas(key)
+            let flag = "\(key).schemas.enable"
+            let isDue: Bool = stored == nil ? addsSchemas : old[key] == added[key] && old[flag] == added[flag]
+            if isDue, config[flag] == nil || config[flag] == added[flag] { config.merge(added) { given, _ in given } }
+        }
         let changed = Set(config.keys).union(old.keys).sorted().filter { key in
             config[key].map { ExactText($0.text) } != old[key].map { ExactText($0.text) }
         }
@@ -59,6 +74,14 @@ package struct ConnectorChange: Sendable {
         self.config = config
         self.changed = changed
         self.problems = problems
+    }
+
+    /// By default, the converter would replace a null with the default of its column.
+    private static func withSchemas(_ converter: String) -> ConnectorConfig {
+        [
+            converter: .string("org.apache.kafka.connect.json.JsonConverter"),
+            "\(converter).schemas.enable": .string("true"), "\(converter).replace.null.with.default": .string("false"),
+        ]
     }
 
     /// The body of a `PATCH` that makes the change.

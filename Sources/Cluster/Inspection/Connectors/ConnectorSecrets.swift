@@ -30,7 +30,7 @@ package struct ConnectorSecrets: Sendable {
     /// Usual causes in the messages of any code. Naming one shows nothing else of the message.
     private static let plainPhrases = [
         "authentication failed", "access denied", "permission denied", "not authorized", "does not exist", "not found",
-        "refused", "connection attempt failed", "unknownhost", "timed out", "certificate", "pkix", "ssl", "pg_hba.conf",
+        "refused", "connection attempt failed", "timed out", "certificate", "handshake", "support ssl", "pg_hba.conf",
         "wal_level", "replication slot", "publication", "binlog", "schemas.enable", "magic byte", "no space left",
     ]
     /// The keys that are shown even if the definitions are unknown.

@@ -40,7 +40,9 @@ enum ConnectCommand {
             "--plugins", value: "DIR", repeated: true, completion: .directories,
             "A directory with a jar or a directory for each plugin."),
         OptionDeclaration(
-            "--topic-prefix", value: "PREFIX", repeated: true, "Allow the connectors to read and write these topics."),
+            "--topic-prefix", value: "PREFIX", repeated: true, "Let connectors create, read and write these topics."),
+        OptionDeclaration(
+            "--registry", value: "URLS", "The brokers' schema registry; converters get it with a login and the CA."),
         OptionDeclaration(
             "--kafka-home", value: "DIR", completion: .directories, "The release of Kafka; default: KAFKA_HOME."),
         OptionDeclaration("--host", value: "HOST", "The address on which workers listen; default: 127.0.0.1."),

@@ -1,6 +1,10 @@
 import Configuration
 
 extension WorkerSetup {
+    static let converters = ["key.converter", "value.converter"]
+    /// A task stays `RUNNING` if the trace of its failure does not fit into a record, and a trace can quote records.
+    static let stateBytesMax = "16777216"
+
     /// The client configs that a connector may override. Those of the login would let it run code, or send the password elsewhere.
     private static let overridable = [
         "group.id", "auto.offset.reset", "isolation.level", "max.poll.records", "max.poll.interval.ms",
@@ -38,13 +42,15 @@ extension WorkerSetup {
         ]
     }
 
-    /// The worker configs that `--config` replaces.
+    /// The worker configs that `--config` replaces. The converters are those of connectors that have none of their own, so
+    /// changing them here would change the format of running connectors.
     private var defaultConfigs: [String: String] {
         [
             "key.converter": "org.apache.kafka.connect.storage.StringConverter",
             "value.converter": "org.apache.kafka.connect.json.JsonConverter",
             "value.converter.schemas.enable": "false",
             "consumer.isolation.level": "read_committed",
+            "max.request.size": Self.stateBytesMax,
             "connector.client.config.override.policy": "Allowlist",
             "connector.client.config.override.allowlist": Self.overridable.joined(separator: ","),
             "config.providers": "dir",
@@ -55,6 +61,19 @@ extension WorkerSetup {
             // Brokers measure the lag of a sink at its committed offsets.
             "offset.flush.interval.ms": "10000",
         ]
+    }
+
+    /// What a converter needs for the registry. Source: the configs of Confluent's serializers.
+    private var registryConfigs: [String: String] {
+        guard let url = self.registry else { return [:] }
+        var configs: [String: String] = ["schema.registry.url": url]
+        let login = self.login.configs.merging(self.login.connectorConfigs) { $1 }
+        for (key, value) in login where key.hasPrefix("ssl.") { configs["schema.registry.\(key)"] = value }
+        if let jaas = login["sasl.jaas.config"] {
+            configs["basic.auth.credentials.source"] = "SASL_INHERIT"
+            configs["sasl.jaas.config"] = jaas
+        }
+        return configs
     }
 
     /// The worker configs that `--config` cannot set. The supervisor adds `listeners`.
@@ -69,6 +88,9 @@ extension WorkerSetup {
         if !self.plugins.isEmpty { configs["plugin.path"] = self.plugins.joined(separator: ",") }
         if self.password != nil {
             configs["rest.extension.classes"] = "\(Self.basicAuth).BasicAuthSecurityRestExtension"
+        }
+        for (key, value) in self.registryConfigs {
+            for converter in Self.converters { configs["\(converter).\(key)"] = value }
         }
         // The clients of connectors do not inherit the worker's login.
         for prefix in ["", "producer.", "consumer.", "admin."] {

@@ -20,6 +20,8 @@ struct WorkerSetup: Sendable {
     let password: String?
     let plugins: [String]
     let overrides: [String: String]
+    /// The URLs of the brokers' schema registry, for the workers' converters.
+    let registry: String?
     let topicPrefixes: [String]
     let healthTimeoutSeconds: Int
     let logsMessages: Bool
@@ -44,9 +46,15 @@ struct WorkerSetup: Sendable {
         var given = Properties()
         for assignment in parsed.values("--config") { try given.override(assignment) }
         self.overrides = given.values
+        self.registry = parsed.value("--registry")
 
         guard WebAddress(self.url(port: port))?.isOnlyOrigin == true, !["0.0.0.0", "[::]"].contains(self.host) else {
             throw parsed.invalid("--host", "a name or an address of this machine that the brokers can reach")
+        }
+        let hasSecretLogin: Bool = login.configs["security.protocol"] == "SASL_SSL"
+        for url in (self.registry ?? "").split(separator: ",") {
+            guard let address = WebAddress(url.trimmed), address.isSecure || address.isLoopback || !hasSecretLogin
+            else { throw parsed.invalid("--registry", "URLs such as https://broker:8081, with TLS if logins have it") }
         }
         for path in self.plugins
         where path.utf8.contains(UInt8(ascii: ",")) || !FileManager.default.fileExists(atPath: path) {
@@ -88,6 +96,7 @@ struct WorkerSetup: Sendable {
         try await self.refuseUsedGroup(call.admin)
         // Without a factor, the topics of a small cluster gain replicas when it grows.
         try await self.createTopics(call.admin, replicationFactor: cluster.brokers.count < 3 ? nil : 3)
+        try await self.allowLargeStates(call.admin)
         try await self.grant(call.admin)
         try self.writeFiles(clusterID: cluster.clusterID)
         try await self.register(call, validateOnly: false)
@@ -99,11 +108,12 @@ struct WorkerSetup: Sendable {
 
     private func register(_ call: RouteCall, validateOnly: Bool) async throws {
         let urls: [JSONValue] = self.urls.map { JSONValue.string($0) }
+        let hasOwnFormat: Bool = self.overrides.keys.contains { key in Self.converters.contains { key.hasPrefix($0) } }
         _ = try await call.json(
             "PUT", "/connect/\(self.name)",
             body: [
                 "urls": .array(urls), "password": AdminOutput.json(text: self.password),
-                "sink_group_prefix": .string(self.sinkGroupPrefix),
+                "sink_group_prefix": .string(self.sinkGroupPrefix), "inline_schemas": .boolean(!hasOwnFormat),
                 "tasks_per_worker": AdminOutput.json(count: self.tasksPerWorker),
                 "validate_only": .boolean(validateOnly),
             ])
@@ -187,6 +197,17 @@ struct WorkerSetup: Sendable {
         }
     }
 
+    /// The status topic may be from an earlier release.
+    private func allowLargeStates(_ admin: Admin) async throws {
+        let change = SettingChange(.set, "max.message.bytes", Self.stateBytesMax)
+        do throws(ClientError) {
+            try await admin.alter(.topic(self.topic("status")), [change])
+        } catch {
+            // The setup does not need the right to change topics.
+            guard error.code == .refused(.topicAuthorizationFailed) else { throw error }
+        }
+    }
+
     private func grant(_ admin: Admin) async throws {
         guard let principal = self.login.principal else { return }
         let entries = self.entries(of: principal)
@@ -217,7 +238,13 @@ struct WorkerSetup: Sendable {
         for kind in ["configs", "status"] where worker != principal {
             add(principal, [.all], .topic, .literal, self.topic(kind), .deny)
         }
-        for prefix in self.topicPrefixes { add(principal, use, .topic, .prefixed, prefix) }
+        let own: [AccessOperation] = use + [.create]
+        for prefix in self.topicPrefixes {
+            // Debezium's topics for `shop` begin with `shop.`, but the name of its heartbeats ends without the dot.
+            let heartbeats = "__debezium-heartbeat.\(prefix)"
+            for name in [prefix, heartbeats] { add(principal, own, .topic, .prefixed, name) }
+            if prefix.hasSuffix(".") { add(principal, own, .topic, .literal, String(heartbeats.dropLast())) }
+        }
         add(worker, [.read], .group, .literal, self.name)
         // Connect resets the offsets of a sink by deleting its group.
         add(principal, [.read, .delete], .group, .prefixed, self.sinkGroupPrefix)

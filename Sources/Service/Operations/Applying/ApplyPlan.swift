@@ -415,7 +415,7 @@ package struct ApplyPlan: Sendable {
             } else if old[name] == JSONValue.null, new[name] != nil {
                 self.notes.append(
                     "\(name) of \(step.key) is not compared: that needs AlterConfigs on the workers' group")
-            } else if old[name] != new[name], new[name] != nil || name != ConnectorChange.groupKey {
+            } else if old[name] != new[name], new[name] != nil || !ConnectorChange.addedKeys.contains(name) {
                 changed.append(name)
             }
         }

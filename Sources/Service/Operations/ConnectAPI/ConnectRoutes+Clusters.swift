@@ -83,6 +83,7 @@ extension ConnectRoutes {
             let group = r.field("group", optional: text, "The workers' group.id; the cluster's name by default.")
             let password = r.field("password", optional: text, "Of the user apus at the workers' REST port.")
             let prefix = r.field("sink_group_prefix", optional: text, "For the consumer groups of new sinks.")
+            let schemas = r.field("inline_schemas", Input<Bool>.bool, default: false, "The format of new connectors.")
             let tasks = r.field("tasks_per_worker", optional: Input<Int>.int(1...10_000))
             let topics = r.field(
                 "topics", text.list(0...10), default: [], "The workers' own, which connectors must not use.")
@@ -102,6 +103,7 @@ extension ConnectRoutes {
                 cluster.group = call[group] ?? cluster.group
                 cluster.password = call[password]
                 cluster.sinkGroupPrefix = call[prefix]
+                cluster.addsSchemas = call[schemas]
                 cluster.topics = call[topics]
                 cluster.tasksPerWorker = call[tasks] ?? cluster.tasksPerWorker
                 guard Self.clusters(call).count(where: { $0.name != call[name] }) < ConnectCluster.countMax else {

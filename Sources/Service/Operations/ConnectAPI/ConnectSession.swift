@@ -230,7 +230,9 @@ final class ConnectSession {
         let current = try await self.connector(named: name)
         var stored: ConnectorSecrets?
         if let current { stored = try await self.secrets(of: current["config"]) }
-        var change = ConnectorChange(config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name))
+        var change = ConnectorChange(
+            config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name),
+            addsSchemas: self.cluster.addsSchemas)
         if current == nil, name.utf8.contains(UInt8(ascii: ";")) {
             change.problems["name"] = "must not contain ';', which workers misread when they call each other"
         }

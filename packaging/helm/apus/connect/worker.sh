@@ -18,13 +18,18 @@ read_password() {
 
 worker_configs() {
     if [[ -d /opt/connectors ]]; then echo plugin.path=/opt/connectors; fi
+    # The configs that follow can give a converter another login.
+    logins
     cat $files/worker.properties
     # Workers forward requests to their leader at this address.
     if [[ $POD_IP == *:* ]]; then POD_IP="[$POD_IP]"; fi
     echo "rest.advertised.host.name=$POD_IP"
+}
+
+logins() {
     [[ -e $secret/login ]] || return 0
     read_password login
-    for prefix in "" producer. consumer. admin.; do
+    for prefix in "" producer. consumer. admin. key.converter. value.converter.; do
         if [[ $prefix ]]; then user=$CONNECT_NAME.connect; else user=connect-$CONNECT_NAME.worker; fi
         echo "${prefix}sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required" \
             "username=\"$user\" password=\"$password\";"

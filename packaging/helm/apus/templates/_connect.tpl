@@ -29,6 +29,7 @@
   "value.converter" "org.apache.kafka.connect.json.JsonConverter"
   "value.converter.schemas.enable" false
   "consumer.isolation.level" "read_committed"
+  "max.request.size" 16777216
   "connector.client.config.override.policy" "Allowlist"
   "connector.client.config.override.allowlist" (list "group.id" "auto.offset.reset" "isolation.level" "max.poll.records"
     "max.poll.interval.ms" "fetch.max.bytes" "max.partition.fetch.bytes" "batch.size" "linger.ms" "compression.type" "max.request.size")
@@ -54,6 +55,19 @@
 {{- range $prefix := list "" "producer." "consumer." "admin." }}
 {{- range $key, $value := $login }}
 {{- $_ := set $fixed (print $prefix $key) $value }}
+{{- end }}
+{{- end }}
+{{- /* A converter with the URL of another registry gets neither the login nor the CA. worker.sh adds the password. */}}
+{{- range $side := list "key.converter." "value.converter." }}
+{{- if and (include "apus.sharesConsole" $.root) (not (get ($.config | default dict) (print $side "schema.registry.url"))) }}
+{{- $scheme := hasKey $login "ssl.truststore.type" | ternary "https" "http" }}
+{{- $_ := set $defaults (print $side "schema.registry.url") (printf "%s://%s-console:8080" $scheme $.root.Release.Name) }}
+{{- range $key, $value := pick $login "ssl.truststore.type" "ssl.truststore.location" }}
+{{- $_ := set $defaults (print $side "schema.registry." $key) $value }}
+{{- end }}
+{{- if hasKey $login "sasl.mechanism" }}
+{{- $_ := set $defaults (print $side "basic.auth.credentials.source") "SASL_INHERIT" }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- range $key, $value := .config }}
@@ -84,7 +98,13 @@
 {{- $own = append $own (list "topic" "literal" (printf "connect-%s-%s" $.id .) $use) }}
 {{- end }}
 {{- range .topicPrefixes }}
-{{- $rules = append $rules (list "topic" "prefixed" . $use) }}
+{{- /* Debezium's topics for `shop` begin with `shop.`, but the name of its heartbeats ends without the dot. */}}
+{{- $all := append $use "create" }}
+{{- $heartbeats := print "__debezium-heartbeat." . }}
+{{- $rules = concat $rules (list (list "topic" "prefixed" . $all) (list "topic" "prefixed" $heartbeats $all)) }}
+{{- if hasSuffix "." . }}
+{{- $rules = append $rules (list "topic" "literal" (trimSuffix "." $heartbeats) $all) }}
+{{- end }}
 {{- end }}
 {{- if ne (get (.config | default dict) "exactly.once.source.support" | default "disabled" | toString | lower) "disabled" }}
 {{- $rules = append $rules (list "topic" "literal" (printf "connect-%s-offsets" .id) $use) }}
@@ -132,12 +152,20 @@ env:
 {{- $key := print "apus.connect.cluster." .id }}
 {{- $create := list "topics" "create" "--if-not-exists" "--config=cleanup.policy=compact" }}
 {{- $topic := print "--topic=connect-" .id }}
+{{- $schemas := true }}
+{{- range $name, $value := .config }}
+{{- if and (regexMatch `^(key|value)\.converter` $name) (not (kindIs "invalid" $value)) }}
+{{- $schemas = false }}
+{{- end }}
+{{- end }}
 {{- $steps := list
   (list "register" (list "configs" "set" "--broker-defaults" "--add-config-file=/etc/apus/worker/password.properties" (print $key ".urls=" .url)
+    (print $key ".inline.schemas=" $schemas)
     (print $key ".group=" .id) (print $key ".sink.group.prefix=" .id ".sink.") (print $key ".tasks.per.worker=" (.tasksPerWorker | default 8))))
   (list "configs" (concat $create (list "--partitions=1" (print $topic "-configs"))))
   (list "offsets" (concat $create (list "--partitions=5" (print $topic "-offsets"))))
-  (list "status" (concat $create (list "--partitions=5" (print $topic "-status")))) }}
+  (list "status" (concat $create (list "--partitions=5" (print $topic "-status"))))
+  (list "traces" (list "configs" "set" (print $topic "-status") "max.message.bytes=16777216")) }}
 {{- if include "apus.loginSecret" .root }}
 {{- $set := print "--set=helm-connect-" .id }}
 {{- $steps = append $steps (list "access" (list "apply" "/etc/apus/worker/access.yaml" $set "--yes")) }}
