@@ -4,10 +4,12 @@ package import Core
 ///
 /// A failed connector is restarted at once, then after 10 seconds, and then twice as late each time, up to 30 minutes.
 /// The count starts again after 30 healthy minutes or a changed config. All times follow the `Pace`.
+///
+/// A task stays `RUNNING` if its worker cannot store the failure. So the task of a sink also counts as failed, or *lost*,
+/// after two minutes in which the sink's group has fewer members than running tasks.
 package struct ConnectorSupervisor: Sendable {
     package enum Request: Equatable, Sendable {
-        /// Restart what has failed of this connector.
-        case restart(String)
+        case restart(String, onlyFailed: Bool)
         case scale(String, tasks: Int, reason: String)
     }
 
@@ -25,6 +27,24 @@ package struct ConnectorSupervisor: Sendable {
         var runningSince: Instant?
         /// Why its last step of scaling has failed, and when. A single failure is usual during a rebalance.
         var refusal: (reason: String, time: Instant, isRepeated: Bool)?
+        /// A sink whose group has never been seen may read from another cluster.
+        var hadGroup = false
+        var lacksMembersSince: Instant?
+        /// It remains after a restart, until the group has all members.
+        var lostCount = 0
+
+        /// Takes a complete measurement of the groups, and returns whether it shows lost tasks.
+        mutating func findsLostTasks(of connector: Connector, in groups: GroupsView, now: Instant, pace: Pace) -> Bool {
+            let group = groups.group(connector.group)
+            self.hadGroup = self.hadGroup || group != nil
+            guard self.hadGroup, connector.state == .running else { return false }
+            // The status of a removed task can remain.
+            let missing = max(0, min(connector.runningCount, connector.tasksMax ?? 0) - (group?.members ?? 0))
+            self.lacksMembersSince = missing > 0 ? self.lacksMembersSince ?? now : nil
+            let isLost: Bool = now - (self.lacksMembersSince ?? now) >= pace.minutes(2)
+            if isLost || missing == 0 { self.lostCount = missing }
+            return isLost
+        }
     }
 
     /// Those of the last response; nil before the first.
@@ -36,6 +56,7 @@ package struct ConnectorSupervisor: Sendable {
     private var watches: [String: Watch] = [:]
     /// Until when a poll may lack a user's change of a connector.
     private var holds: [String: Instant] = [:]
+    private var nextCountOfMembers = Instant(nanoseconds: .min)
 
     package static let check = "connector"
     /// Limits the histories and findings of one cluster.
@@ -59,11 +80,20 @@ package struct ConnectorSupervisor: Sendable {
         }
     }
 
-    /// - Parameter groups: nil if they were not measured.
+    /// A measurement asks all brokers, so sinks that are not scaled get one only once a minute.
+    package func needsGroups(for connectors: [Connector], now: Instant) -> Bool {
+        connectors.contains { $0.bounds != nil || ($0.isSink && now >= self.nextCountOfMembers) }
+    }
+
+    /// - Parameters:
+    ///   - groups: nil if they were not measured.
+    ///   - workers: the group of the workers. If it has no members here, neither have those of the sinks.
     package mutating func polled(
-        _ connectors: [Connector], groups: GroupsView?, histories: [String: ConnectorHistory], now: Instant,
-        time: Timestamp
+        _ connectors: [Connector], groups: GroupsView?, workers: String, histories: [String: ConnectorHistory],
+        now: Instant, time: Timestamp
     ) -> OnPoll {
+        if groups != nil { self.nextCountOfMembers = now + self.pace.minutes(1) }
+        let hasMembers: Bool = groups?.isComplete == true && (groups?.group(workers)?.members ?? 0) > 0
         self.failure = nil
         self.connectors = connectors
         self.holds = self.holds.filter { now < $0.value }
@@ -81,12 +111,17 @@ package struct ConnectorSupervisor: Sendable {
             var watch = self.watch(connector, after: earlier[connector.name], &history, now: now)
             let mayAct = result.requests.count < Self.requestsMax && !connector.isSuspended
             if connector.state != .running { watch.scaler.forgetSamples() }
-            if mayAct, connector.hasFailure, self.isRestartDue(after: history, at: time) {
+            var isLost = false
+            if hasMembers, let groups {
+                isLost = watch.findsLostTasks(of: connector, in: groups, now: now, pace: self.pace)
+            }
+            if mayAct, connector.hasFailure || isLost, self.isRestartDue(after: history, at: time) {
                 history.restarts += 1
                 history.restartedAt = time
-                result.requests.append(.restart(connector.name))
+                watch.lacksMembersSince = nil
+                result.requests.append(.restart(connector.name, onlyFailed: !isLost))
             } else if mayAct, let bounds = connector.bounds, let tasks = connector.tasksMax {
-                let group = connector.state == .running ? groups?.group(of: connector) : nil
+                let group = connector.state == .running ? groups?.group(connector.group) : nil
                 let undecided = watch.scaler
                 let step = watch.scaler.take(tasks: tasks, bounds, group: group, now: now)
                 if step != nil, self.holds[connector.name] != nil {
@@ -128,7 +163,8 @@ package struct ConnectorSupervisor: Sendable {
             history.restarts = 0
         }
         if connector.isSuspended { watch = fresh }
-        watch.runningSince = connector.state == .running ? watch.runningSince ?? now : nil
+        if connector.state != .running { watch.lacksMembersSince = nil }
+        watch.runningSince = connector.state == .running && watch.lostCount == 0 ? watch.runningSince ?? now : nil
         if let since = watch.runningSince, now - since >= self.pace.minutes(30) { history.restarts = 0 }
         // A step that is still needed has been tried again by then.
         if let refusal = watch.refusal, now - refusal.time >= self.pace.minutes(30) { watch.refusal = nil }
@@ -209,6 +245,11 @@ extension ConnectorSupervisor {
             seen.severity = .warning
             seen.cause = "The connector has created no tasks."
             seen.remedy = "Check that its config selects something to copy."
+        } else if connector.state == .running, let lost = self.watches[connector.name]?.lostCount, lost > 0 {
+            if lost >= connector.runningCount { seen.severity = .critical }
+            seen.value = "its consumer group lacks \(Wording.count(lost, "task"))"
+            seen.cause = "A task hangs, or has ended with a trace that is too large for the status topic."
+            seen.remedy = "Read the workers' logs. Restarts continue automatically."
         } else if connector.state == .running {
             let refusal = self.watches[connector.name]?.refusal
             let reason = refusal?.isRepeated == true ? refusal?.reason : nil
@@ -222,7 +263,7 @@ extension ConnectorSupervisor {
 }
 
 extension GroupsView {
-    fileprivate func group(of connector: Connector) -> Group? {
-        connector.group.flatMap { id in self.groups(withPrefix: id).first { $0.id == id } }
+    fileprivate func group(_ id: String?) -> Group? {
+        id.flatMap { id in self.groups(withPrefix: id).first { $0.id == id } }
     }
 }

@@ -17,6 +17,10 @@ private struct Model {
     var rateMax = Int64.max
     var commitSeconds: Int64 = 10
     var isLagKnown = true
+    /// Of the sink's group; nil if that does not exist.
+    var members: Int? = 0
+    /// The members of the workers' group.
+    var workers = 0
     var refusal: String?
     var seconds: Int64 = 0
     var produced: Int64 = 0
@@ -24,6 +28,7 @@ private struct Model {
     var committed: Int64 = 0
     var restarts: [Int64] = []
     var steps: [Int] = []
+    var lastRequest: ConnectorSupervisor.Request?
 
     var connectors: [Connector] {
         var config = self.config
@@ -45,7 +50,11 @@ private struct Model {
                 partition: TopicPartition(topic: "t", partition: PartitionIndex(index)),
                 committed: Offset(self.committed / 10), unread: self.isLagKnown || index > 0 ? unread : nil)
         }
-        return GroupsView([GroupsView.Group(id: "connect-s", positions: positions)], isComplete: true)
+        var sink = GroupsView.Group(id: "connect-s", positions: positions)
+        sink.members = self.members ?? 0
+        var workers = GroupsView.Group(id: "g")
+        workers.members = self.workers
+        return GroupsView(self.members == nil ? [workers] : [sink, workers], isComplete: true)
     }
 
     mutating func pass(minutes: Int) {
@@ -57,12 +66,15 @@ private struct Model {
         self.consumed += min(self.produced - self.consumed, Int64(self.tasks) * 100, self.rateMax)
         if self.seconds % self.commitSeconds == 0 { self.committed = self.consumed }
         let now = Instant(nanoseconds: 0) + .seconds(self.seconds)
+        let connectors = self.connectors
+        let groups: GroupsView? = self.supervisor.needsGroups(for: connectors, now: now) ? self.groups : nil
         let decided = self.supervisor.polled(
-            self.connectors, groups: self.groups, histories: self.histories, now: now,
+            connectors, groups: groups, workers: "g", histories: self.histories, now: now,
             time: Timestamp(self.seconds * 1000))
         for (name, history) in decided.histories { self.histories[name] = ConnectorHistory(stored: history.stored) }
         for request in decided.requests {
             self.supervisor.completed(request, failure: self.refusal, now: now)
+            self.lastRequest = request
             switch request {
             case .restart: self.restarts.append(self.seconds)
             case .scale(_, let tasks, _):
@@ -125,6 +137,33 @@ struct ConnectorSupervisorTests {
         model.names = []
         model.poll()
         #expect(model.histories == ["s": ConnectorHistory()])
+    }
+
+    @Test("A running sink whose group lacks members is reported and restarted, also after the group has expired")
+    func lostTasks() {
+        var model = Model(config: [:], tasks: 2, members: 1, workers: 1)
+        model.pass(minutes: 2)
+        #expect(model.observations == [])
+        model.poll()
+        #expect(model.lastRequest == .restart("s", onlyFailed: false))
+        #expect(model.observations.map(\.severity) == [.warning])
+        model.members = nil
+        model.pass(minutes: 3)
+        #expect(model.observations.map(\.severity) == [.critical])
+        model.members = 2
+        model.pass(minutes: 5)
+        #expect(model.restarts == [120, 300])
+        #expect(model.observations == [])
+    }
+
+    @Test("A sink is left alone if it has all members, or if it or its workers use another cluster")
+    func noLostTasks() {
+        let cases: [(members: Int?, workers: Int)] = [(1, 1), (nil, 1), (0, 0)]
+        for (members, workers) in cases {
+            var model = Model(config: [:], members: members, workers: workers)
+            model.pass(minutes: 10)
+            #expect(model.restarts == [])
+        }
     }
 
     @Test("Many failed connectors take turns")

@@ -106,13 +106,15 @@ final class ConnectorDriver: @unchecked Sendable {
                     self.supervisors[cluster.name]?.pollFailed(failure ?? "the response is not that of Kafka Connect")
                     return self.endRound(of: cluster)
                 }
-                self.measureGroups(for: connectors) { self.decide(connectors, groups: $0, of: cluster) }
+                guard self.supervisor(of: cluster).needsGroups(for: connectors, now: self.parts.loop.now) else {
+                    return self.decide(connectors, groups: nil, of: cluster)
+                }
+                self.measureGroups { self.decide(connectors, groups: $0, of: cluster) }
             }
         }
     }
 
-    private func measureGroups(for connectors: [Connector], completion: @escaping @Sendable (GroupsView?) -> Void) {
-        guard connectors.contains(where: { $0.bounds != nil }) else { return completion(nil) }
+    private func measureGroups(completion: @escaping @Sendable (GroupsView?) -> Void) {
         self.waiting.append(completion)
         guard self.waiting.count == 1 else { return }
         self.parts.environment.collect { figures in
@@ -132,8 +134,9 @@ final class ConnectorDriver: @unchecked Sendable {
             }
             guard
                 let decided = self.supervisors[cluster.name]?.polled(
-                    connectors, groups: groups, histories: machine.connectors[cluster.name] ?? [:], now: loop.now,
-                    time: loop.clock.wall), !decided.histories.isEmpty
+                    connectors, groups: groups, workers: cluster.group,
+                    histories: machine.connectors[cluster.name] ?? [:], now: loop.now, time: loop.clock.wall),
+                !decided.histories.isEmpty
             else { return self.endRound(of: cluster) }
             self.shard.run({ machine, context in Self.store(decided, of: cluster, in: machine, at: context.time) }) {
                 result in
@@ -169,9 +172,9 @@ final class ConnectorDriver: @unchecked Sendable {
     private func send(_ request: Request, to cluster: ConnectCluster, completion: @escaping @Sendable () -> Void) {
         let call: ConnectRequest
         switch request {
-        case .restart(let name):
+        case .restart(let name, let onlyFailed):
             let path = ConnectRequest.path(ofConnector: name)
-            call = ConnectRequest("POST", path + "/restart?includeTasks=true&onlyFailed=true")
+            call = ConnectRequest("POST", path + "/restart?includeTasks=true&onlyFailed=\(onlyFailed)")
         case .scale(let name, let tasks, _):
             let path = ConnectRequest.path(ofConnector: name)
             call = ConnectRequest("PATCH", path + "/config", body: .object(["tasks.max": .string("\(tasks)")]))
@@ -207,7 +210,7 @@ final class ConnectorDriver: @unchecked Sendable {
     private func log(_ request: Request, to cluster: ConnectCluster, failure: String?) {
         let outcome = LogValue(failure ?? "accepted")
         switch request {
-        case .restart(let name):
+        case .restart(let name, _):
             if failure == nil { self.restarts.increment() }
             self.parts.log.warn(
                 "asked Connect to restart a failed connector",
