@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs missing dependencies for building and testing: the C libraries in Package.swift, a few tools, and the Kafka
 # clients of the compatibility tests and the linters in .local/venv.
-# With --build, it installs only what the program needs; with --packaging, also the tools of Tests/Packaging.
+# With --build, it installs only what the program needs; with --packaging, also those of Tests/Packaging, and PostgreSQL.
 # --bundle adds to --build the tools of `make tarball` and `make wheel`, and --release those of packaging/release.sh.
 set -euo pipefail
 CDPATH='' cd "$(dirname "$0")/.."
@@ -33,7 +33,7 @@ case ${1:-} in
 --build) tools= ;;
 --bundle) tools="" packagers=$bundle ;;
 --release) tools="" packagers=$release ;;
---packaging) tools+=" $release debian-archive-keyring e2fsprogs golang-go iproute2 lintian mmdebstrap python3-yaml socat strace systemd umoci xfsprogs" ;;
+--packaging) tools+=" $release debian-archive-keyring e2fsprogs golang-go iproute2 lintian mmdebstrap postgresql python3-yaml socat strace systemd umoci xfsprogs" ;;
 *) fail "usage: setup.sh [--build | --bundle | --release | --packaging]" ;;
 esac
 # Other distributions have other names for the packages. The build names a library that is missing.
@@ -52,7 +52,7 @@ if [ ${#missing[@]} -gt 0 ]; then
     # The tests need only the programs of these packages. Their services would listen on all interfaces.
     services=()
     for package in "${missing[@]}"; do
-        if [[ ($package == prometheus* || $package == nginx || $package == glewlwyd) && -d /run/systemd/system ]]; then services+=("$package"); fi
+        if [[ ($package == prometheus* || $package == nginx || $package == postgresql || $package == glewlwyd) && -d /run/systemd/system ]]; then services+=("$package"); fi
     done
     [ ${#services[@]} -eq 0 ] || $as_root systemctl mask "${services[@]}"
     $as_root env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${missing[@]}"

@@ -121,7 +121,7 @@ def parts(sources: str) -> dict[str, Part]:
         "stores": stores(with_store, clients),
         "tables": Part({path.stem: f"APUS={PROGRAM} scripts/tables.sh -k {path.name}"
                         for path in sorted(ROOT.glob("Tests/Tables/test_*.py"))},
-                       needs=("setup", "setup-readers", "setup-stores", "release")),
+                       needs=("setup-verify", "setup-readers", "setup-stores", "release")),
         "requests": Part({
             f"nodes-{nodes}": f"FUZZ_SECONDS=120 FUZZ_NODES={nodes} FUZZ_SEED={first} scripts/fuzz.sh" for nodes in (1, 3)}),
         "soak": Part({"hour": "MAKEFLAGS= SOAK_MINUTES=60 make soak"}),

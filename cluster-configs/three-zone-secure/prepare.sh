@@ -15,7 +15,9 @@ if ! command -v openssl >/dev/null && [ -x "$bundled/bin/openssl" ]; then
 fi
 
 key=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
-openssl req -x509 "${key[@]}" -days 3650 -subj "/CN=three-zone-secure" -keyout "$folder/ca.key" -out "$folder/ca.pem"
+# Python 3.13 refuses an authority without this extension.
+openssl req -x509 "${key[@]}" -days 3650 -subj "/CN=three-zone-secure" -addext keyUsage=critical,keyCertSign \
+    -keyout "$folder/ca.key" -out "$folder/ca.pem"
 for node in 1 2 3; do
     file=$folder/node-$node
     openssl req "${key[@]}" -subj "/CN=node-$node" -keyout "$file.key" -out "$file.csr"

@@ -76,15 +76,16 @@ final class SecureCluster {
         }
         self.hasFolder = true
         try self.removeFolder()
-        try FileManager.default.createDirectory(atPath: self.folder, withIntermediateDirectories: true)
+        try FileManager.default.createDirectory(atPath: "\(self.folder)/store", withIntermediateDirectories: true)
         try self.prepare(users: users)
         for user in users + ["admin"] { try self.writeClientFiles(of: user) }
         for node in self.nodes {
-            let console = node.console.map {
-                ["--override", "apus.management.listeners=\($0.listener)://127.0.0.1:\($0.port)"]
+            var overrides = ["apus.schema.registry.enable=true", "apus.connect.allowed.urls=http://127.0.0.1:*"]
+            if node.configuration.cloud == nil { overrides.append("apus.cloud.store=\(self.folder)/store") }
+            if let console = node.console {
+                overrides.append("apus.management.listeners=\(console.listener)://127.0.0.1:\(console.port)")
             }
-            let words =
-                [self.program, "server", node.file, "--override", "apus.schema.registry.enable=true"] + (console ?? [])
+            let words: [String] = [self.program, "server", node.file] + overrides.flatMap { ["--override", $0] }
             self.processes.append(try self.startInFolder(words, logFile: self.logFile(of: node.name)))
         }
     }
