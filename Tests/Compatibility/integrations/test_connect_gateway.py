@@ -82,7 +82,7 @@ def test_each_route_needs_its_right_and_shows_no_secret(cluster, gateway, pin, q
     alice = Client(cluster, "alice")
     gateway.worker.configs["db"]["pin"] = pin
     gateway.worker.traces["db"] = TRACE.format(quoted)
-    gateway.worker.partition = {"login": quoted}
+    gateway.worker.partition = {"login": quoted if pin == PIN else f"db://user:{quoted}@a"}
     assert gateway("PATCH", f"{DB}/offsets", gateway("GET", f"{DB}/offsets")[1])[0] == 400
     assert gateway.name not in alice.list("connect", "name")
     granted = []
@@ -143,6 +143,61 @@ def test_only_readers_of_the_records_see_a_message_that_can_quote_them(cluster, 
         gateway.worker.stale["db"] = {"topics": "salaries"}
         assert not is_quoted(), "the task is that of a deleted namesake"
     gateway.api("DELETE", "acls", resource_type="TOPIC", principal="User:alice")
+
+
+def test_no_connector_hides_the_others(gateway):
+    worker, marks = gateway.worker, "e" + "\u0301" * 36
+    traces = {"marks": marks, "half": "\ud83d", "commas": "," * 600_000} | {f"large{number}": "x" * 1_000_000 for number in range(17)}
+    with worker.lock:
+        worker.configs |= {name: CONFIG | {"name": name} for name in [*traces, "\u00e9", "e\u0301"]}
+        worker.configs["db"]["host"] = marks
+        worker.traces = {name: TRACE.format(text) for name, text in traces.items()}
+    rows = {row["name"]: row for row in gateway.overview()["connectors"]}
+    assert rows.keys() == worker.configs.keys()
+    assert rows["db"]["state"] == "running"
+    assert rows["marks"]["cause"] == "java.sql.SQLException: wrong e…"
+    assert all(rows[name]["state"] == "failed" and rows[name]["cause"].endswith("…") for name in traces)
+    assert gateway("POST", "connectors/marks/restart?includeTasks=true")[0] == 202
+    gateway.api("DELETE", f"connect/{gateway.name}")
+
+
+def test_with_a_reference_harmless_causes_are_shown_and_offsets_can_be_saved(cluster, gateway):
+    cause, alice = "org.apache.kafka.common.errors.TimeoutException: Topic a not present in metadata", Client(cluster, "alice")
+    gateway.worker.configs["db"]["pin"] = REFERENCE
+    gateway.worker.traces["db"] = f"a.ConnectException: {RESOLVED}\nCaused by: {cause}\n"
+    gateway.worker.partition = {"file": "bin.000003"}
+    assert gateway.overview()["connectors"][0]["cause"] == cause
+    assert gateway("GET", f"{DB}/status")[0] == 200
+    offsets = gateway("GET", f"{DB}/offsets")[1]
+    assert offsets["offsets"][0]["partition"] == gateway.worker.partition
+    assert gateway("PATCH", f"{DB}/offsets", offsets)[0] == 200
+    gateway.allow_alice("DESCRIBE_CONFIGS")
+    assert gateway("GET", f"{DB}/offsets", user=alice)[1]["offsets"][0]["partition"] == {"file": "[hidden]"}
+
+
+def test_slow_validations_delay_neither_a_read_nor_a_pause(cluster, gateway):
+    worker, route, waiting = gateway.worker, gateway.worker.route, []
+    release = threading.Condition(worker.lock)
+
+    def validate_slowly(words, query, body):
+        if words[-1] == "validate":
+            waiting.append(words)
+            release.wait()
+        return route(words, query, body)
+
+    gateway.allow_alice("ALTER_CONFIGS")
+    worker.route = validate_slowly
+    with ThreadPoolExecutor(8) as pool:
+        validations = [pool.submit(gateway, "PUT", VALIDATE, CONFIG, Client(cluster, user)) for user in ["admin", "alice"] * 4]
+        try:
+            wait_until(lambda: len(waiting) == 8, 10, "the validations hold all turns of two accounts")
+            assert gateway("GET", "connectors") == (200, ["db"])
+            assert gateway("PUT", f"{DB}/pause")[0] == 202
+        finally:
+            with release:
+                worker.route = route
+                release.notify_all()
+        assert [each.result()[0] for each in validations] == [200] * 8
 
 
 def test_a_config_that_comes_back_restarts_nothing_and_its_secret_follows_no_other_host(gateway):

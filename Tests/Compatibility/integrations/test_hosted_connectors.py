@@ -247,6 +247,47 @@ def test_messages_are_logged_on_request_and_a_hung_worker_is_replaced(brokers, p
 
 
 @with_workers
+def test_new_connectors_carry_schemas_and_create_topics_while_running_ones_keep_their_format(brokers, plugins, tmp_path):
+    def count(name, topic, end):
+        both.configure(name, {"connector.class": "Numbers$Source", "topic": topic, "end": str(end)})
+
+        def last():
+            lines = both.shell.run(f"consume -t {topic} --from-beginning -e", code=None).stdout.splitlines()
+            return lines[-1] if len(lines) >= end else None
+
+        return json.loads(both.wait(last, f"{topic} has {end} numbers"))
+
+    both, file = Workers(brokers, "formats", tmp_path, plugins), tmp_path / "out"
+    file.touch()
+    with both.running():
+        assert count("old", "acme.old", 1) == 0
+        both.down()
+        both.has_plain_json = False
+        assert "--registry" in both.up("--registry", "registry:8081", code=2).stderr
+        both.up("--registry", both.api.url)
+        assert type(count("old", "acme.old", 3)) is int
+        assert count("new", "__debezium-heartbeat.acme", 1) == {"schema": {"type": "int64", "optional": False}, "payload": 0}
+        both.configure("sink", {"connector.class": "Numbers$Sink", "topics": "__debezium-heartbeat.acme", "file": str(file)})
+        both.wait(lambda: numbers(file) == [0], "a new sink reads what a new source writes")
+    configs = dict(line.split("=", 1) for line in (both.folder / "worker.properties").read_text().splitlines())
+    assert configs["value.converter.schema.registry.url"] == both.api.url
+    assert configs["value.converter.sasl.jaas.config"] == configs["producer.sasl.jaas.config"] != configs["sasl.jaas.config"]
+    assert configs["key.converter.schema.registry.ssl.truststore.location"] == configs["ssl.truststore.location"]
+
+
+@with_workers
+@pytest.mark.parametrize(("options", "cause"), [((), "NoSuchFileException"), (("-c", "max.request.size=1048576"), "too large")],
+                         ids=["stored", "lost"])
+def test_a_task_that_fails_with_a_large_trace_is_restarted(brokers, plugins, tmp_path, options, cause):
+    name, file = f"large{len(options)}", tmp_path / "out"
+    with Workers(brokers, name, tmp_path, plugins).running(*options) as large:
+        sink(large, f"acme.{name}", file, **{"trace.bytes": "2000000"})
+        large.wait(lambda: cause in json.dumps(findings(large, f"acme.{name}")), "the failure is a finding")
+        file.touch()
+        large.wait(lambda: numbers(file) == list(range(10)), "the restarted sink writes")
+
+
+@with_workers
 def test_workers_follow_the_tasks(brokers, plugins, tmp_path):
     (tmp_path / "out").touch()
     with Workers(brokers, "elastic", tmp_path, plugins).running("--workers-max", 2, "--tasks-per-worker", 2) as elastic:

@@ -89,7 +89,8 @@ public class Numbers {
                 Files.write(Path.of(configs.get("file")), records.stream().map(record -> record.value().toString()).toList(),
                     StandardOpenOption.APPEND);
             } catch (IOException error) {
-                String message = "cannot write with pin " + configs.get("pin");
+                String message = "cannot write with pin " + configs.get("pin")
+                    + "x".repeat(Integer.parseInt(configs.getOrDefault("trace.bytes", "0")));
                 System.err.println(message);
                 throw new UncheckedIOException(message, error);
             }

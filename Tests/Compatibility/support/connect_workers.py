@@ -31,14 +31,16 @@ class Workers:
     def __init__(self, cluster, name, parent, plugins):
         self.name, self.folder, self.plugins = name, parent / name, plugins
         self.port = free_port()
+        self.has_plain_json = True
         self.shell = Shell(cluster.program, "-b", cluster.tls, "--command-config", cluster.client_file(tls=True))
         self.api = Client(cluster)
         self.path = f"/connect/{name}"
 
     def up(self, *options, code=0):
+        configs = WORKER_CONFIGS + (["value.converter.schemas.enable=false"] if self.has_plain_json else [])
         return self.shell.run(
             f"connect up {self.name} --host 127.0.0.1 --port {self.port} --topic-prefix acme.", "--dir", self.folder.parent,
-            "--plugins", self.plugins, *(word for config in WORKER_CONFIGS for word in ("-c", config)),
+            "--plugins", self.plugins, *(word for config in configs for word in ("-c", config)),
             *([] if HAS_PASSWORD else ["--open-port"]), *options, code=code, seconds=90)
 
     def down(self, *options):
