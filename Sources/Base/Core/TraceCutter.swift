@@ -1,4 +1,4 @@
-/// Shortens the Java stack traces in a JSON text while it arrives, so that no trace makes the text too large or unreadable.
+/// Shortens the Java stack traces in a JSON text while it arrives, so that none makes it too large or unreadable.
 ///
 /// A trace is the string of a member `trace`. It keeps its first lines and its last cause. A line that is too long ends
 /// early with `mark`, and so does any line or other string that `JSONValue` would refuse.

@@ -250,6 +250,7 @@ def test_messages_are_logged_on_request_and_a_hung_worker_is_replaced(brokers, p
 def test_new_connectors_carry_schemas_and_create_topics_while_running_ones_keep_their_format(brokers, plugins, tmp_path):
     def count(name, topic, end):
         both.configure(name, {"connector.class": "Numbers$Source", "topic": topic, "end": str(end)})
+        both.wait(lambda: topic in both.shell.run("topics list").stdout, "the source creates its topic")
 
         def last():
             lines = both.shell.run(f"consume -t {topic} --from-beginning -e", code=None).stdout.splitlines()

@@ -5,7 +5,7 @@ package import Core
 /// A failed connector is restarted at once, then after 10 seconds, and then twice as late each time, up to 30 minutes.
 /// The count starts again after 30 healthy minutes or a changed config. All times follow the `Pace`.
 ///
-/// A task stays `RUNNING` if its worker cannot store the failure. So the task of a sink also counts as failed, or *lost*,
+/// A task stays `RUNNING` if its worker cannot store the failure. So a sink's task also counts as failed, or *lost*,
 /// after two minutes in which the sink's group has fewer members than running tasks.
 package struct ConnectorSupervisor: Sendable {
     package enum Request: Equatable, Sendable {

@@ -42,8 +42,8 @@ extension WorkerSetup {
         ]
     }
 
-    /// The worker configs that `--config` replaces. The converters are those of connectors that have none of their own, so
-    /// changing them here would change the format of running connectors.
+    /// The worker configs that `--config` replaces. Other converters here would change the format of running
+    /// connectors, so new connectors get theirs from `ConnectorChange`.
     private var defaultConfigs: [String: String] {
         [
             "key.converter": "org.apache.kafka.connect.storage.StringConverter",

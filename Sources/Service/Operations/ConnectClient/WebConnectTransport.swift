@@ -8,7 +8,7 @@ import System
 /// Calls workers over HTTP. A cluster has threads only while it has requests. Thread-safe.
 package final class WebConnectTransport: ConnectTransport {
     private let allowedURLs: [String]
-    /// By the name of the cluster. Requests with a body have a second queue: a plugin checks them, which can take minutes.
+    /// By the name of the cluster. Requests with a body have a second queue, because a plugin may check them slowly.
     private let queues = Mutex<[String: Queue]>([:])
 
     private struct Job: Sendable {
