@@ -143,13 +143,13 @@ def test_a_change_during_a_step_of_scaling_is_kept(api, worker):
 
 
 @pytest.mark.http
-def test_the_failed_connector_of_a_tenant_is_foreign_to_operators(api, worker):
-    def foreign():
-        return [one["foreign"] for one in api.request("GET", "findings")[1].get("data", []) if one["subject"] == "connector etl/db"]
+def test_operators_see_a_failed_connector_that_another_account_may_change(api, worker):
+    def found(path, member):
+        return [(one["severity"], one["foreign"]) for one in api.request("GET", path)[1].get(member, []) if one["subject"] == "connector etl/db"]
 
+    api("POST", "acls", {"acls": [{"principal": "User:alice", "operation": "ALL", "resource_type": "GROUP", "resource_name": "etl"}]})
     worker.traces["db"] = TRACE
     api("PUT", "connect/etl", {"urls": [worker.url]})
-    wait_until(lambda: foreign() == [False], 20, "the finding is the operators'")
-    api("POST", "acls", {"acls": [{"principal": "User:alice", "operation": "ALTER_CONFIGS", "resource_type": "GROUP", "resource_name": "etl"}]})
-    wait_until(lambda: foreign() == [True], 20, "the finding is the tenant's")
+    wait_until(lambda: found("findings", "data") == [("critical", False)], 20, "the finding is the cluster's")
+    wait_until(lambda: found("reports/today", "findings") == [("critical", False)], 20, "the daily report has it")
     api("DELETE", "connect/etl")

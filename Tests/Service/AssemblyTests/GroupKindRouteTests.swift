@@ -167,9 +167,16 @@ struct GroupKindRouteTests {
                 try session.fetch(0, after: [(offset...offset, 2)])
             }
             for acl in ["DESCRIBE GROUP q", "DESCRIBE_CONFIGS GROUP q", "READ TOPIC t"] { try api.allow("bob", acl) }
+            try api.allow("acme", "DESCRIBE CLUSTER kafka-cluster")
             try api.play(
                 #"""
                 until GET findings -> 200 data.check=[given-up]; data.value~it keeps 3 failed jobs
+                acme: GET findings -> 200 data=[]
+                """#)
+            try api.allow("acme", "ALTER_CONFIGS CLUSTER kafka-cluster")
+            try api.play(
+                #"""
+                until acme: GET findings -> 200 data.check=[given-up]
                 GET group?id=q -> 200 offsets.given_up=[3]; offsets.last_given_up=[2]; lag.records=3
                 bob: GET group/dead-letters?id=q&limit=2 -> 200 data.id=[t:0:0,t:0:1]; data.time=[null,null];
                     data.delivery_count=[2,2]; cursor=0:2-9223372036854775807

@@ -151,7 +151,7 @@ extension ConnectorSupervisor {
     ///   - group: of the workers. Its ACLs decide who sees the findings.
     ///   - open: the open findings. Those of this cluster keep their state while the connectors are unknown.
     ///   - obstacle: why the inspector does not poll.
-    ///   - tenant: owns the findings about connectors. Those about workers are for the operators, who run them.
+    ///   - tenant: also gets the findings about connectors. Those about workers are only for the operators.
     package func results(group: String, open: some Sequence<FindingKey>, obstacle: String? = nil, tenant: String? = nil)
         -> CheckResults
     {

@@ -24,7 +24,7 @@ package struct Finding: Hashable, Sendable {
 
     package var key: FindingKey { self.observation.key }
     /// Whether it is from the rule of an account that is not an operator.
-    package var isOfTenant: Bool { self.observation.tenant != nil }
+    package var isOfTenant: Bool { self.observation.tenant != nil && self.observation.rule != nil }
 
     package var severity: Severity { self.resolvedAt == nil ? self.observation.severity : self.peak }
     package var state: String { self.resolvedAt == nil ? "firing" : "resolved" }

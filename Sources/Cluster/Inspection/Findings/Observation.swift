@@ -42,6 +42,7 @@ package struct Observation: Hashable, Sendable {
     package var consequences: [String] = []
     package var rule: String?
     /// The principal that owns the rule, unless it is an operator. Such a finding says nothing about the cluster.
+    /// Without a rule, the finding is the cluster's, and this account's receivers get it too.
     package var tenant: String?
     /// The broker that measures the value. While it is silent, the finding keeps its state.
     package var witness: NodeID?

@@ -10,8 +10,9 @@ enum InspectCommand {
                 "inspect", "Show what is wrong with the cluster, why, and what to do.",
                 discussion: """
                     Shows the open findings, those that are still pending, and the brokers that are not inspected. Findings \
-                    of other accounts' rules are only counted. It needs Describe on the cluster, and omits the groups and \
-                    topics that you may not describe. The cluster inspects itself each minute, and within seconds of a \
+                    of other accounts' rules are only counted. It needs Describe on the cluster. It hides the topics that \
+                    you may not describe, and such groups unless you are an operator. \
+                    The cluster inspects itself each minute, and within seconds of a \
                     change, if it has apus.inspection.enable=true. A management listener, an edition or a throughput \
                     implies that config. The exit status is 1 if an open finding is critical, and neither recovering nor of \
                     another account's rule, or if the cluster does not answer.
@@ -48,9 +49,7 @@ enum InspectCommand {
         lines.append(counts + (time ?? (open == 0 ? " The first inspection has not ended yet." : "")))
         let foreign = result.rows.count { $0.flag("foreign") && $0.text("state") == "firing" }
         if foreign > 0 {
-            lines.append(
-                "Other accounts have \(Wording.count(foreign, "finding")); see apus alerts list and apus connectors list."
-            )
+            lines.append("Other accounts have \(Wording.count(foreign, "finding")); see apus alerts list.")
         }
         let others = (result["not_inspected"]?.array ?? []).map(\.text)
         if !others.isEmpty { lines.append("These brokers are not inspected: \(others.joined(separator: ", ")).") }

@@ -67,9 +67,10 @@ extension Call {
         self.allows(.read, on: .group, rule.group) && rule.topic.map { self.allows(.describe, on: .topic, $0) } ?? true
     }
 
+    /// Operators see all findings of the cluster's own checks, as their default receivers do.
     func redacted(_ finding: Finding) -> Finding? {
         finding.redacted {
-            self.allows(.describe, on: .group, $0)
+            self.allows(.describe, on: .group, $0) || (finding.observation.rule == nil && self.isOperator)
         } mayDescribeTopic: {
             self.allows(.describe, on: .topic, $0)
         }
@@ -92,7 +93,7 @@ extension Call {
             let isOpen = finding.resolvedAt == nil
             let isSilenced = isOpen && silences.contains { $0.covers(finding.observation, at: now) }
             let isRecovering = isOpen && recovering.contains(finding.id)
-            let isForeign = finding.observation.tenant.map { Account(of: $0) != account } ?? false
+            let isForeign = finding.isOfTenant && finding.observation.tenant.map { Account(of: $0) } != account
             return self.redacted(finding).map {
                 ShownFinding(
                     finding: $0, isSilenced: isSilenced, isRecovering: isRecovering, isForeign: isForeign, now: now)

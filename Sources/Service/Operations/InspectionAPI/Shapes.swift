@@ -32,7 +32,7 @@ enum Shapes {
         o.field("rule", .string.orNull) { $0.finding.observation.rule }
         o.field("group", .string.orNull) { $0.finding.observation.group }
         o.field("recovering", .bool, "Its problem has ended, and it is resolved if that lasts.") { $0.isRecovering }
-        o.field("foreign", .bool, "It is from a rule or connector of another account, which is not an operator.") {
+        o.field("foreign", .bool, "It is from a rule of another account, which is not an operator.") {
             $0.isForeign
         }
     }

@@ -86,14 +86,28 @@ private struct Harness {
 
 @Suite("The inspector's machine")
 struct ManagementMachineTests {
-    @Test("sends a tenant's finding without a rule only to the tenant's receivers")
+    @Test("sends a tenant's finding without a rule to the default receivers and to the tenant's")
     func tenantsCheck() {
         var harness = Harness()
         harness.receivers += ["a.chat", "ab"].map { Receiver(name: $0, format: .webhook, isDefault: false) }
         harness.tenant = "User:a"
         harness.inspect(["s"], times: 2)
         let counts: [Int] = ["ops", "a.chat", "ab"].map { harness.deliver($0).count }
-        #expect(counts == [0, 1, 0])
+        #expect(counts == [1, 1, 0])
+        #expect(harness.machine.findings.map(\.isOfTenant) == [false])
+    }
+
+    @Test("has room for a critical finding, however many warnings the same owners have")
+    func roomForOutages() {
+        func finding(_ severity: Severity) -> Finding {
+            var seen = Observation(check: "c", subject: "s", severity: severity, value: "", cause: "", remedy: "")
+            seen.group = "g"
+            return Finding(seen, since: 0)
+        }
+        let warnings = [Finding](repeating: finding(.warning), count: 1000)
+        var room = FindingRoom(open: warnings, rules: [:], operators: [], owners: { _ in [] })
+        let admitted: [Bool] = [room.admit(finding(.warning)), room.admit(finding(.critical))]
+        #expect(admitted == [false, true])
     }
 
     @Test("sends the finding of a tenant without a receiver to the default receivers, and to no other tenant")

@@ -28,13 +28,14 @@ struct FindingRoom {
     /// By the name of the rule.
     private let sources: [String: Source]
     private let owners: (_ group: String) -> Set<Account>
-    private var groupCheck = Room(limit: Self.groupCheckMax)
+    /// Warnings about an account's groups must not take the room of a failed connector.
+    private var groupChecks: [Severity: Room] = [:]
     private var operators = Room(limit: Self.ruleFindingsMax)
     private var accounts = SharedBudget(limit: Self.ruleFindingsMax)
 
     /// The state of the inspector is in memory, and goes to other brokers in one response.
     static let ruleFindingsMax = 10_000
-    /// The open findings of the checks `group` and `queue`. Further ones wait for room.
+    /// The open findings of the cluster's checks of groups and connectors, for each severity. Further ones wait for room.
     private static let groupCheckMax = 1000
 
     init(
@@ -55,7 +56,9 @@ struct FindingRoom {
         switch self.source(of: finding) {
         case nil: return false
         case .cluster: return true
-        case .groupCheck: return self.groupCheck.add(for: self.owners(finding.observation.group ?? ""))
+        case .groupCheck:
+            let owners = self.owners(finding.observation.group ?? "")
+            return self.groupChecks[finding.severity, default: Room(limit: Self.groupCheckMax)].add(for: owners)
         case .operators: return self.operators.add(for: self.owners(finding.observation.group ?? ""))
         case .account(let account): return self.accounts.take(1, for: account)
         }

@@ -126,12 +126,9 @@ extension ManagementMachine {
     private func uninformed(of finding: Finding, _ receivers: [Receiver], at now: Timestamp) -> [String] {
         let rule = finding.observation.rule.flatMap { self.rules[$0] }
         let usesDefaults = finding.observation.rule == nil || rule?.usesDefaultReceivers == true
-        var tenantsOwn: [Receiver] = []
-        if finding.observation.rule == nil, let tenant = finding.observation.tenant {
-            tenantsOwn = receivers.filter { Account(of: "User:\($0.name)") == Account(of: tenant) }
-        }
+        let account: Account? = finding.isOfTenant ? nil : finding.observation.tenant.map { Account(of: $0) }
         func isAddressed(_ receiver: Receiver) -> Bool {
-            guard tenantsOwn.isEmpty else { return tenantsOwn.contains(receiver) }
+            if let account, account == Account(of: "User:\(receiver.name)") { return true }
             return usesDefaults ? receiver.isDefault : rule?.receivers.contains(receiver.name) == true
         }
         let names = receivers.filter(isAddressed).map(\.name)

@@ -593,7 +593,7 @@ declare namespace API {
     group: string | null;
     /** Its problem has ended, and it is resolved if that lasts. */
     recovering: boolean;
-    /** It is from a rule or connector of another account, which is not an operator. */
+    /** It is from a rule of another account, which is not an operator. */
     foreign: boolean;
   }
 
