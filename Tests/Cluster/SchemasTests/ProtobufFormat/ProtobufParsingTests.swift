@@ -1,5 +1,6 @@
-import Schemas
 import Testing
+
+@testable import Schemas
 
 @Suite struct ProtobufParsingTests {
     @Test(
@@ -109,6 +110,34 @@ import Testing
         let payload = hex("0a 08 12 02 28 08 3a 02 38 01 12 03 12 01 00")
         #expect(try schema.json(payload) == json)
         #expect(try schema.payload(json) == payload)
+    }
+
+    @Test("A field can have each type of the built-in files", arguments: ["proto2", "proto3"])
+    func builtInTypes(syntax: String) throws {
+        for (path, _) in BuiltInImports.declarations {
+            let types = try #require(BuiltInImports.file(at: path)).types
+            let messages: [String] = types.messages.filter { !$0.value.isMapEntry }.map(\.key)
+            let fields: [String] = (messages + Array(types.enums.keys)).sorted().enumerated().map {
+                "optional \($0.element) f\($0.offset) = \($0.offset + 1);"
+            }
+            let schema = try ProtobufSchema("syntax = '\(syntax)'; import '\(path)'; message A { \(fields.joined()) }")
+            #expect(try ProtobufSchema(schema.serialized).text(normalized: true) == schema.text(normalized: true))
+        }
+    }
+
+    @Test("Proto3 can use the enums of descriptor.proto, and no other enum of proto2")
+    func closedEnums() throws {
+        let schema = try ProtobufSchema(
+            proto3: """
+                import 'google/protobuf/descriptor.proto'; import 'google/protobuf/compiler/plugin.proto';
+                message A { google.protobuf.FieldDescriptorProto.Type t = 1; google.protobuf.compiler.Version v = 2; }
+                """)
+        let json = #"{"t":"TYPE_DOUBLE","v":{"major":3}}"#
+        #expect(try schema.payload(json) == hex("08 01 12 02 08 03"))
+        #expect(try schema.json(hex("08 01 12 02 08 03")) == json)
+        let other = try ProtobufSchema("enum E { X = 0; }")
+        let refusal = failure { try ProtobufSchema(proto3: "import 'e'; message A { E e = 1; }", ["e": other]) }
+        #expect(refusal?.message.hasSuffix("has an enum of proto2, which proto3 does not allow") == true)
     }
 
     @Test("Line ends and a byte order mark change nothing", arguments: ["\n", "\r\n", "\r"], ["", "\u{FEFF}"])

@@ -96,7 +96,8 @@ struct FileValidator {
         if field.label == .required { return "is required, which proto3 does not allow" }
         if field.kind == .group { return "is a group, which proto3 does not allow" }
         if field.defaultValue != nil { return "has a default, which proto3 does not allow" }
-        if field.kind == .enumeration, field.extendee == nil,
+        // The enums of the built-in files are allowed, because a user cannot change the syntax of those files.
+        if field.kind == .enumeration, field.extendee == nil, !field.type.full.hasPrefix("google.protobuf."),
             self.pool.enumeration(named: field.type.full)?.isClosed == true
         {
             return "has an enum of proto2, which proto3 does not allow"
