@@ -81,6 +81,57 @@ struct QueueCheckTests {
         #expect(seen.map(\.after) == [Interval.seconds(60)])
     }
 
+    /// The share groups have the dead-letter topic `dlq`, and have written so many letters. Only `q` may have a redrive.
+    private static func givenUp(
+        written: [String: Int64], logs: [Range<Offset>]?, redrivenTo: Offset? = nil, isComplete: Bool = true
+    ) -> CheckResults {
+        var groups: [GroupsView.Group] = []
+        for (id, count) in written {
+            let partition = TopicPartition(topic: "jobs", partition: 0)
+            var position = GroupsView.Position(partition: partition, committed: 7, unread: nil)
+            position.delivery = Self.delivery(inFlight: 0, stalledFor: nil)
+            position.delivery?.deadCount = count
+            var group = GroupsView.Group(id: id, positions: [position])
+            group.isQueue = true
+            groups.append(group)
+        }
+        if let redrivenTo {
+            let partition = TopicPartition(topic: "dlq", partition: 0)
+            let position = GroupsView.Position(partition: partition, committed: redrivenTo, unread: nil)
+            groups.append(GroupsView.Group(id: "q.apus-redrive", positions: [position]))
+        }
+        var view = GroupsView(groups, isComplete: isComplete)
+        view.logs = { _ in logs }
+        return GivenUpCheck.results(of: view) { _ in "dlq" }
+    }
+
+    @Test("dead letters are a finding until a redrive or retention has passed them, also after a restart")
+    func newLetters() {
+        func values(_ logs: [Range<Offset>], redrivenTo: Offset?) -> [String] {
+            Self.givenUp(written: ["q": 0], logs: logs, redrivenTo: redrivenTo).observations.map(\.value)
+        }
+        #expect(values([2..<5, 0..<1], redrivenTo: nil) == ["'dlq' has 4 new dead letters"])
+        #expect(values([2..<5, 0..<1], redrivenTo: 5) == ["'dlq' has 1 new dead letter"])
+        #expect(values([2..<5], redrivenTo: 5).isEmpty)
+        #expect(values([5..<5], redrivenTo: 1).isEmpty)
+    }
+
+    @Test("a shared dead-letter topic is a finding only of the groups that have written letters")
+    func sharedLetters() {
+        let results = Self.givenUp(written: ["q": 0, "r": 1], logs: [0..<1])
+        #expect(results.observations.map(\.subject) == ["group r"])
+    }
+
+    @Test("dead letters are unknown without their leader, or without the coordinator of their redrive")
+    func unknownLetters() {
+        let key = FindingKey(check: "given-up", subject: "group q")
+        let withoutLeader = Self.givenUp(written: ["q": 1], logs: nil)
+        let withoutCoordinator = Self.givenUp(written: ["q": 1], logs: [0..<1], isComplete: false)
+        for results in [withoutLeader, withoutCoordinator] {
+            #expect(results.observations.isEmpty && results.unknownKeys == [key])
+        }
+    }
+
     @Test("members that come and go are not a finding")
     func rebalances() {
         var group = GroupsView.Group(id: "q")

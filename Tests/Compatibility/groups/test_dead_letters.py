@@ -113,12 +113,12 @@ class Queue:
                     found[re.search(f'{label}="(.*?)"', line)[1]] += float(line.split()[-1])
         return dict(+found)
 
-    def cause(self):
+    def cause(self, check="dead-letters", member="cause"):
         """The cause in the group's finding: empty without a finding, and None without an inspection."""
         found = json.loads(self.shell.run("inspect --json", code=None).stdout or "{}").get("data")
         if found is None:
             return None
-        return "".join(one["cause"] for one in found if (one["check"], one["subject"]) == ("dead-letters", f"group {self.group}"))
+        return "".join(one[member] for one in found if (one["check"], one["subject"]) == (check, f"group {self.group}"))
 
     def await_cause(self, words):
         wait_until(lambda: words in (cause := self.cause() or "") and self.dead in cause, 30, f"a finding says '{words}'", 0.5)
@@ -165,6 +165,15 @@ def test_a_job_waits_for_a_usable_topic_and_a_finding_says_why(cluster):
     wait_until(lambda: queue.is_at(2), 30, "the job is finished without a worker")
     assert queue.letters() == {0: (None, None, queue.headers(0, 1, REJECTED))}
     wait_until(lambda: queue.cause() == "", 60, "the finding is resolved", 0.5)
+
+
+def test_letters_are_a_finding_until_they_are_discarded(cluster):
+    queue = Queue(cluster, ["reject", "accept", "reject"])
+    queue.create_dead_topic()
+    queue.work(lambda: queue.is_at(3))
+    wait_until(lambda: queue.cause("given-up", "value") == f"'{queue.dead}' has 2 new dead letters", 30, "a finding counts them", 0.5)
+    queue.shell.run(f"groups redrive -g {queue.group} --all --discard")
+    wait_until(lambda: queue.cause("given-up") == "", 60, "the finding is resolved", 0.5)
 
 
 def test_the_broker_writes_no_letter_that_the_worker_may_not_write(cluster):

@@ -57,7 +57,7 @@ package struct ClusterView: Sendable {
     }
 }
 
-/// The groups of the cluster.
+/// The groups of the cluster, and the offsets of its topics.
 package struct GroupsView: Sendable {
     package struct Group: Sendable {
         package var id: String
@@ -108,6 +108,8 @@ package struct GroupsView: Sendable {
         package var stalledFor: Int64?
         /// The records that the group keeps, because they have reached the limit of deliveries.
         package var keptCount: Int64 = 0
+        /// The dead letters that the running brokers have written.
+        package var deadCount: Int64 = 0
         /// The records that wait for their dead letters, and the milliseconds for which the first has waited: nil if
         /// no worker has connected to the leader.
         package var letters: (count: Int64, wait: Int64?, topic: String, problem: String?)?
@@ -147,6 +149,8 @@ package struct GroupsView: Sendable {
     package let groups: [Group]
     /// Whether all coordinators have answered, so that a missing group does not exist.
     package let isComplete: Bool
+    /// The offsets in each partition of a topic: none if it does not exist, and nil if a leader has not reported.
+    package var logs: @Sendable (_ topic: String) -> [Range<Offset>]? = { _ in nil }
 
     package init(_ groups: [Group], isComplete: Bool) {
         self.groups = groups.sorted { $0.id.utf8.lexicographicallyPrecedes($1.id.utf8) }
@@ -157,5 +161,24 @@ package struct GroupsView: Sendable {
     package func groups(withPrefix prefix: String) -> some Sequence<Group> {
         let first = self.groups.partitioningIndex { !$0.id.utf8.lexicographicallyPrecedes(prefix.utf8) }
         return self.groups[first...].lazy.prefix { $0.id.utf8.starts(with: prefix.utf8) }
+    }
+
+    /// The sum of a topic's end offsets; nil if a leader has not reported.
+    package func endOffsets(of topic: String) -> Int64? {
+        self.logs(topic)?.reduce(Int64(0)) { $0 &+ $1.upperBound.rawValue }
+    }
+
+    /// What a check sees in the share groups. Without an observation, a group is unknown until all its leaders answer.
+    func resultsOfQueues(check: String, observe: (Group) -> Observation?) -> CheckResults {
+        var results = CheckResults()
+        for group in self.groups where group.isQueue {
+            if let seen = observe(group) {
+                results.observations.append(seen)
+            } else if !group.hasAllPositions || group.positions.contains(where: { $0.delivery == nil }) {
+                results.unknownKeys.insert(FindingKey(check: check, subject: "group \(group.id)"))
+            }
+        }
+        if !self.isComplete { results.unknownChecks = [check] }
+        return results
     }
 }

@@ -5,16 +5,7 @@ package enum DeadLetterCheck {
     package static let name = "dead-letters"
 
     package static func results(of view: GroupsView, pace: Pace) -> CheckResults {
-        var results = CheckResults()
-        for group in view.groups where group.isQueue {
-            if let seen = self.observation(of: group, after: pace.minutes(1)) {
-                results.observations.append(seen)
-            } else if !group.hasAllPositions || group.positions.contains(where: { $0.delivery == nil }) {
-                results.unknownKeys.insert(FindingKey(check: self.name, subject: "group \(group.id)"))
-            }
-        }
-        if !view.isComplete { results.unknownChecks = [self.name] }
-        return results
+        view.resultsOfQueues(check: self.name) { self.observation(of: $0, after: pace.minutes(1)) }
     }
 
     private static func observation(of group: GroupsView.Group, after time: Interval) -> Observation? {

@@ -10,24 +10,18 @@ package enum QueueCheck {
     package static func results(of view: GroupsView, pace: Pace, at now: Timestamp) -> CheckResults {
         // Twice the longest lock by default, so that one member that hangs does not open a finding.
         let limit = pace.minutes(2).milliseconds
-        var results = CheckResults()
-        for group in view.groups where group.isQueue {
+        return view.resultsOfQueues(check: self.name) { group -> Observation? in
             let stalls = group.positions.compactMap { position -> (position: GroupsView.Position, time: Int64)? in
                 guard let delivery = position.delivery, let time = delivery.stalledFor, time >= limit,
                     delivery.finishedCount > delivery.inFlightCount
                 else { return nil }
                 return (position, time)
             }
-            if let longest = stalls.max(by: { $0.time < $1.time }) {
-                var seen = self.observation(of: group, longest.position, time: longest.time, count: stalls.count)
-                seen.since = Timestamp(max(0, now.rawValue.subtractingClamped(longest.time)))
-                results.observations.append(seen)
-            } else if !group.hasAllPositions || group.positions.contains(where: { $0.delivery == nil }) {
-                results.unknownKeys.insert(FindingKey(check: self.name, subject: "group \(group.id)"))
-            }
+            guard let longest = stalls.max(by: { $0.time < $1.time }) else { return nil }
+            var seen = self.observation(of: group, longest.position, time: longest.time, count: stalls.count)
+            seen.since = Timestamp(max(0, now.rawValue.subtractingClamped(longest.time)))
+            return seen
         }
-        if !view.isComplete { results.unknownChecks = [self.name] }
-        return results
     }
 
     private static func observation(

@@ -1,5 +1,5 @@
 package import Core
-package import Metadata
+import Metadata
 
 /// Judges what the inspections of one inspector have gathered. Nothing of it is stored, so the next inspector begins anew.
 package struct InspectorTerm: Sendable {
@@ -45,18 +45,16 @@ package struct InspectorTerm: Sendable {
         self.adviser.take(groups)
         results.add(ClusterChecks.results(of: groups))
         results.add(QueueCheck.results(of: groups, pace: self.pace, at: view.time))
-        results.add(GivenUpCheck.results(of: groups))
+        results.add(GivenUpCheck.results(of: groups, letterTopic: view.image.deadLetterTopic(ofGroup:)))
         results.add(DeadLetterCheck.results(of: groups, pace: self.pace))
         results.add(self.rules.results(rules, of: groups, context, at: view.time))
         return results
     }
 
     /// What the daily report needs of this inspection; nil if the last assessment is recent.
-    package mutating func assessment(
-        of view: ClusterView, endOffsets: (TopicImage) -> Int64?, now: Instant
-    ) -> Assessment? {
+    package mutating func assessment(of view: ClusterView, groups: GroupsView, now: Instant) -> Assessment? {
         guard self.assessedAt.map({ now - $0 >= self.pace.minutes(5) }) ?? true else { return nil }
-        let assessment = self.adviser.assessment(of: view, endOffsets: endOffsets)
+        let assessment = self.adviser.assessment(of: view) { groups.endOffsets(of: $0.name) }
         // The first answers of brokers that have just started have no disks yet.
         if !assessment.disks.isEmpty { self.assessedAt = now }
         return assessment

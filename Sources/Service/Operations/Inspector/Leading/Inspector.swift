@@ -249,7 +249,7 @@ final class Inspector: @unchecked Sendable {
         var results = self.term.results(of: view, groups: gathered.figures?.groups, rules: rules, rights)
         results.add(gathered.others)
         if let figures = gathered.figures,
-            let assessment = self.term.assessment(of: view, endOffsets: figures.endOffsets, now: self.parts.loop.now)
+            let assessment = self.term.assessment(of: view, groups: figures.groups, now: self.parts.loop.now)
         {
             self.history.keep(HistoryRecord(kind: .assessment, time: time, value: assessment.json))
         }

@@ -6,8 +6,6 @@ package import Metadata
 /// What the brokers' reports tell an inspection.
 package struct ReportedFigures: Sendable {
     var groups: GroupsView
-    /// The sum of a topic's end offsets; nil if a leader has not reported.
-    var endOffsets: @Sendable (TopicImage) -> Int64? = { _ in nil }
 
     package init(groups: GroupsView) { self.groups = groups }
 
@@ -17,11 +15,15 @@ package struct ReportedFigures: Sendable {
         let coordinators = Set((image.topic(named: InternalTopic.offsets)?.partitions ?? []).map(\.leader))
         let isComplete = !coordinators.contains(.none) && coordinators.isDisjoint(with: figures.report.missingBrokers)
         self.groups = GroupsView(figures.groups.map(GroupsView.Group.init), isComplete: isComplete)
-        self.endOffsets = { topic in
-            let ends = topic.partitionIndexes.compactMap {
-                figures.partition(TopicIDPartition(topicID: topic.id, partition: $0))?.end
+        self.groups.logs = { name in
+            guard let topic = image.topic(named: name) else { return [] }
+            let logs: [Range<Offset>] = topic.partitionIndexes.compactMap { index -> Range<Offset>? in
+                guard let log = figures.partition(TopicIDPartition(topicID: topic.id, partition: index)) else {
+                    return nil
+                }
+                return min(log.start, log.end)..<log.end
             }
-            return ends.count == topic.partitions.count ? ends.reduce(0) { $0 &+ $1.rawValue } : nil
+            return logs.count == topic.partitions.count ? logs : nil
         }
     }
 }
@@ -47,6 +49,7 @@ extension GroupsView.Position {
                 inFlightCount: $0.inFlightCount, finishedCount: $0.finishedCount, stalledFor: $0.stalledFor)
         }
         self.delivery?.keptCount = position.delivery?.givenUp?.count ?? 0
+        self.delivery?.deadCount = position.delivery?.jobs?.deadCount ?? 0
         if let jobs = position.delivery?.jobs, let topic = jobs.letterTopic,
             jobs.letterWait != nil || jobs.letterProblem != nil
         {
