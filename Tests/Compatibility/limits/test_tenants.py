@@ -54,6 +54,25 @@ def test_the_rule_of_a_tenant_does_not_alarm_the_operator(shared):
                20, "the cluster has no critical finding", 0.5)
 
 
+def test_a_rule_fires_while_its_topic_gets_no_records(shared):
+    admin = Client(shared, node=1)
+
+    def firing():
+        return [one["subject"] for one in admin("GET", "alerts")["data"] if one["rule"] == "no-records"]
+
+    admin("POST", "topics", {"name": "quiet", "partitions": 2})
+    assert "topic quiet, silent for 3 s" in shell(shared).run("alerts add no-records --topic quiet --silent --window 3s").stdout
+    wait_until(lambda: firing() == ["topic 'quiet'"], 30, "the rule fires", 0.2)
+    admin("POST", "alerts/silences", {"rule": "no-records", "subject": "topic 'quiet'", "duration_seconds": 60})
+
+    def is_resolved_by_records():
+        admin.produce("quiet", [{}])
+        return not firing()
+
+    wait_until(is_resolved_by_records, 30, "records resolve it", 0.2)
+    shell(shared).run("alerts remove no-records")
+
+
 def test_many_requests_of_a_tenant_wait_for_their_turn(shared):
     alice = Client(shared, "alice")
     with concurrent.futures.ThreadPoolExecutor(40) as pool:

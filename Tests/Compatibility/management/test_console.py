@@ -582,6 +582,10 @@ def test_alerts_throughput_and_reports(site, console):
     console.sees("Stalled for 2 min", "Tells no one")
     assert [(rule["threshold"], rule["for_seconds"]) for rule in site.api("GET", "alerts/rules")["data"]] == [("120", 0)]
     assert site.api("DELETE", "alerts/rules", name="stuck") is None
+    console.click("Add rule")
+    console.complete("Added", warns="tell no one", name="quiet", topic="orders", measure="silent", silent="2min")
+    console.sees("No records for 2 min")
+    assert site.api("DELETE", "alerts/rules", name="quiet") is None
 
     console.open("throughput")
     console.click("Set throughput")

@@ -40,6 +40,24 @@ struct InspectionRouteTests {
         }
     }
 
+    @Test("a rule on a silent topic has no group, and needs Describe on the topic")
+    func silentTopic() throws {
+        try APICluster.run(APICluster.inspection) { api in
+            try api.allow("acme", "DESCRIBE TOPIC t")
+            try api.play(
+                #"""
+                until GET findings -> 200 inspector=1
+                acme: POST alerts/rules {"name":"a","measure":"silent"} -> 400 field=topic
+                acme: POST alerts/rules {"name":"a","measure":"silent","topic":"t","group":"g"} -> 400 field=group
+                acme: POST alerts/rules {"name":"a","measure":"silent","topic":"other"} -> 403
+                acme: POST alerts/rules {"name":"a","measure":"silent","topic":"t"} -> 201 group=null; group_prefix=null
+                acme: GET alerts/rules -> 200 data.name=[a]
+                bob: GET alerts/rules -> 200 data=[]
+                acme: DELETE alerts/rules?name=a -> 204
+                """#)
+        }
+    }
+
     @Test("reports are found by their day, and a note follows its topic through the bin")
     func reports() throws {
         try APICluster.run(APICluster.inspection) { api in

@@ -50,11 +50,14 @@ package struct Finding: Hashable, Sendable {
 }
 
 extension Finding {
-    /// The finding without the topics that a reader may not describe; nil if it is about such a group.
+    /// The finding without the topics that a reader may not describe; nil if it is about such a group, or from a rule
+    /// on such a topic.
     package func redacted(mayDescribeGroup: (String) -> Bool, mayDescribeTopic: (String) -> Bool) -> Finding? {
-        guard self.observation.group.map(mayDescribeGroup) ?? true else { return nil }
+        let seen = self.observation
+        guard seen.group.map(mayDescribeGroup) ?? true else { return nil }
+        if seen.group == nil, seen.rule != nil, !seen.topics.allSatisfy(mayDescribeTopic) { return nil }
         var shown = self
-        shown.observation = self.observation.hidingTopics(unless: mayDescribeTopic)
+        shown.observation = seen.hidingTopics(unless: mayDescribeTopic)
         return shown
     }
 }

@@ -48,10 +48,11 @@ package struct FindingTracker: Sendable {
 
     package func isRecovering(_ finding: Finding) -> Bool { self.traces[finding.key]?.endedAt != nil }
 
-    /// The problems that have no finding yet, without those of groups. The most urgent come first.
+    /// The problems that have no finding yet, without those of groups and rules. The most urgent come first.
     package func pending(besides open: [FindingKey: Finding]) -> [Finding] {
-        let pending = self.traces.compactMap { key, trace in
-            trace.seen.flatMap { open[key] == nil && $0.group == nil ? Finding($0, since: trace.since) : nil }
+        let pending = self.traces.compactMap { key, trace -> Finding? in
+            guard let seen = trace.seen, open[key] == nil, seen.group == nil, seen.rule == nil else { return nil }
+            return Finding(seen, since: trace.since)
         }
         return Array(pending.sorted(by: Finding.isMoreUrgent).prefix(Self.pendingMax))
     }

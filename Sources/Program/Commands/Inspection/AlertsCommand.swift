@@ -4,7 +4,7 @@ import Configuration
 import Core
 import Inspection
 
-/// `apus alerts`: rules on consumer groups, silences and receivers.
+/// `apus alerts`: rules on groups and topics, silences and receivers.
 enum AlertsCommand {
     static var command: Command {
         Command(
@@ -38,7 +38,7 @@ enum AlertsCommand {
     }
 
     private static let addDeclaration = CommandDeclaration(
-        "add", "Add a rule on a group. Choose one of --records, --bytes, --seconds, --stalled and --expiring.",
+        "add", "Add a rule. Choose one of --records, --bytes, --seconds, --stalled, --expiring and --silent.",
         options: [
             OptionDeclaration("--group", short: "-g", value: "ID", "The group."),
             OptionDeclaration("--group-prefix", value: "TEXT", "All groups whose ids begin with this."),
@@ -48,8 +48,9 @@ enum AlertsCommand {
             OptionDeclaration("--seconds", value: "SECONDS", "Fire when the oldest unread record is older."),
             .flag("--stalled", "Fire when a partition has unread records and the group does not move."),
             .flag("--expiring", "Fire when retention is about to delete unread records, or has."),
+            .flag("--silent", "Fire when --topic gets no record. It needs no group."),
             OptionDeclaration(
-                "--window", value: "SECONDS", "The time for --stalled (default: 5m) and --expiring (default: 1h)."),
+                "--window", value: "SECONDS", "For --stalled and --silent (default: 5m), and --expiring (1h)."),
             OptionDeclaration("--for", value: "SECONDS", "How long the condition must hold; default: 0."),
             OptionDeclaration(
                 "--severity", value: "LEVEL", completion: .choices(Severity.allCases.map(\.rawValue)),
@@ -61,6 +62,7 @@ enum AlertsCommand {
         examples: [
             "apus alerts add slow --group billing --seconds 2m",
             "apus alerts add stuck --group-prefix acme. --stalled --severity critical",
+            "apus alerts add no-orders --topic orders --silent --window 10m",
         ])
 
     private static let silenceDeclaration = CommandDeclaration(
@@ -88,14 +90,14 @@ enum AlertsCommand {
     private static func add(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let measures = AlertRule.Measure.allCases.filter { parsed.isGiven("--\($0.rawValue)") }
         guard let measure = measures.first, measures.count == 1 else {
-            throw parsed.misuse("give one of --records, --bytes, --seconds, --stalled and --expiring")
+            throw parsed.misuse("give one of --records, --bytes, --seconds, --stalled, --expiring and --silent")
         }
-        guard parsed.isGiven("--group") != parsed.isGiven("--group-prefix") else {
+        guard measure == .silent || parsed.isGiven("--group") != parsed.isGiven("--group-prefix") else {
             throw parsed.misuse("give either --group or --group-prefix")
         }
-        let hasWindow = measure == .stalled || measure == .expiring
+        let hasWindow = measure == .stalled || measure == .expiring || measure == .silent
         guard hasWindow || !parsed.isGiven("--window") else {
-            throw parsed.misuse("--window needs --stalled or --expiring")
+            throw parsed.misuse("--window needs --stalled, --expiring or --silent")
         }
         let (threshold, duration) = (
             try parsed.integer(hasWindow ? "--window" : "--\(measure.rawValue)"), try parsed.integer("--for")
@@ -154,7 +156,8 @@ enum AlertsCommand {
     }
 
     private static func groups(of rule: JSONValue) -> String {
-        (rule.text("group") == nil ? "\(rule.shown("group_prefix"))*" : rule.shown("group"))
+        if rule.text("measure") == AlertRule.Measure.silent.rawValue { return "topic \(rule.shown("topic"))" }
+        return (rule.text("group") == nil ? "\(rule.shown("group_prefix"))*" : rule.shown("group"))
             + (rule.text("topic").map { " in \($0)" } ?? "")
     }
 
@@ -168,6 +171,7 @@ enum AlertsCommand {
             case .seconds: "lag above \(time ?? "")"
             case .stalled: "stalled" + (time.map { " for \($0)" } ?? "")
             case .expiring: "expiring" + (time.map { " within \($0)" } ?? "")
+            case .silent: "silent" + (time.map { " for \($0)" } ?? "")
             case nil: rule.shown("measure")
             }
         return condition + (rule.count("for_seconds") ?? 0 > 0 ? ", after \(rule.duration("for_seconds"))" : "")

@@ -67,7 +67,7 @@ struct ResourceField: Sendable {
         case .alertRule:
             return [
                 Self("group"), Self("group_prefix"), Self("topic"),
-                Self("measure", .choice(["records", "bytes", "seconds", "stalled", "expiring"]), or: nil),
+                Self("measure", .choice(["records", "bytes", "seconds", "stalled", "expiring", "silent"]), or: nil),
                 Self("threshold", .integer(0...Int64.max)), Self("for_seconds", .integer(0...604_800), or: .integer(0)),
                 Self("severity", .choice(["warning", "critical"]), or: .string("warning")),
                 Self("receivers", .list(.text), or: .array([])),

@@ -116,8 +116,9 @@ package struct ResourceFiles {
             for version in resource.versions { versions.append(try self.version(version, in: node)) }
             resource.fields["versions"] = .array(versions)
         case .alertRule:
+            let isOnTopic: Bool = fields["measure"]?.string == AlertRule.Measure.silent.rawValue
             try node.require(
-                (fields["group"] == nil) != (fields["group_prefix"] == nil), "group",
+                isOnTopic || (fields["group"] == nil) != (fields["group_prefix"] == nil), "group",
                 "or 'group_prefix' is required, but not both")
             try Self.checkRule(resource, in: node)
         case .mirror:
@@ -140,6 +141,7 @@ package struct ResourceFiles {
             name: resource.key.name, owner: AlertRule.Owner(principal: "", host: []), group: group, measure: measure,
             threshold: resource.fields["threshold"]?.integer)
         rule.isPrefix = prefix != nil
+        rule.topic = resource.fields["topic"]?.string
         rule.receivers = resource.strings("receivers")
         do throws(InspectorError) {
             try rule.check()

@@ -14,7 +14,7 @@ struct AlertRoutes: Sendable {
     private static let rule = Output<(rule: AlertRule, firing: Int)>.object("AlertRule") { o in
         o.field("name", .string) { $0.rule.name }
         o.field("owner", .string, "The rule sees what this principal may see.") { $0.rule.owner.principal }
-        o.field("group", .string.orNull) { $0.rule.isPrefix ? nil : $0.rule.group }
+        o.field("group", .string.orNull) { $0.rule.isPrefix || $0.rule.measure == .silent ? nil : $0.rule.group }
         o.field("group_prefix", .string.orNull) { $0.rule.isPrefix ? $0.rule.group : nil }
         o.field("topic", .string.orNull) { $0.rule.topic }
         o.field("measure", Output<AlertRule.Measure>.cases()) { $0.rule.measure }
@@ -25,7 +25,7 @@ struct AlertRoutes: Sendable {
         o.field("default_receivers", .bool, "Whether it notifies the default receivers.") {
             $0.rule.usesDefaultReceivers
         }
-        o.field("firing", .int, "The number of groups for which it fires.") { $0.firing }
+        o.field("firing", .int, "The number of groups or topics for which it fires.") { $0.firing }
     }
 
     private static let silence = Output<Silence>.object("Silence") { o in
@@ -94,24 +94,26 @@ struct AlertRoutes: Sendable {
     private var addRule: Route {
         Route(
             .post, "/apus/v1/alerts/rules", id: "createAlertRule", tag: Self.tag,
-            "Add a rule on the progress of groups."
+            "Add a rule on the progress of groups, or on a silent topic."
         ) { r in
             let name = r.field("name", Self.name)
             let group = r.field("group", optional: .text(1...1000))
             let prefix = r.field(
                 "group_prefix", optional: .text(0...1000), "Instead of group: all whose ids begin with it.")
-            let topic = r.field("topic", optional: .topic, "Only the offsets in this topic count.")
+            let topic = r.field(
+                "topic", optional: .topic, "Only the offsets in this topic count. silent needs it instead of a group.")
             let measure = r.field("measure", Input<AlertRule.Measure>.cases())
             let threshold = r.field(
                 "threshold", optional: .int64(0...Int64.max),
-                "The rule fires above it. For stalled and expiring it is in seconds, with the defaults 300 and 3600.")
+                "The rule fires above it. In seconds for stalled and silent (default: 300), and for expiring (3600).")
             let duration = r.field("for_seconds", .int(0...604_800), default: 0, "How long the condition must hold.")
             let severity = r.field("severity", Input<Severity>.cases(), default: .warning)
             let receivers = r.field(
                 "receivers", Self.name.list(0...AlertRule.receiversMax), default: [],
                 "Without any, the rule of an operator notifies the default receivers.")
             return r.returns(Self.rule, status: 201) { call in
-                guard let id = call[group] ?? call[prefix], call[group] == nil || call[prefix] == nil else {
+                let id: String = call[group] ?? call[prefix] ?? ""
+                guard (call[group] == nil) != (call[prefix] == nil) || call[measure] == .silent else {
                     throw APIError.invalid("give either group or group_prefix", field: "group")
                 }
                 var rule = AlertRule(
@@ -130,7 +132,7 @@ struct AlertRoutes: Sendable {
 
     private func add(_ rule: AlertRule, _ call: Call) async throws {
         try rule.check()
-        try call.require(.read, on: .group, rule.group)
+        if rule.measure != .silent { try call.require(.read, on: .group, rule.group) }
         if let topic = rule.topic { try call.require(.describe, on: .topic, topic) }
         let service = try self.service.running
         let usable = service.destinations.map(\.configuration.name).filter(call.mayUse)
@@ -213,7 +215,8 @@ struct AlertRoutes: Sendable {
             AlertRule.check: "group", "group": "group", "queue": "group", "given-up": "group", "broker": "broker",
             "dead-letters": "group",
         ]
-        guard let subject = silence.subject, let kind = kinds[silence.check],
+        let isOfTopic = silence.rule != nil && silence.subject?.hasPrefix("topic '") == true
+        guard !isOfTopic, let subject = silence.subject, let kind = kinds[silence.check],
             !subject.utf8.starts(with: "\(kind) ".utf8)
         else { return }
         throw .invalid("must be as findings show it, such as '\(kind) \(subject.excerpt)'", field: "subject")

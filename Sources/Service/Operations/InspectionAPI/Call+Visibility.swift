@@ -64,7 +64,8 @@ extension Call {
     }
 
     func maySee(_ rule: AlertRule) -> Bool {
-        self.allows(.read, on: .group, rule.group) && rule.topic.map { self.allows(.describe, on: .topic, $0) } ?? true
+        guard rule.measure == .silent || self.allows(.read, on: .group, rule.group) else { return false }
+        return rule.topic.map { self.allows(.describe, on: .topic, $0) } ?? true
     }
 
     /// Operators see all findings of the cluster's own checks, as their default receivers do.

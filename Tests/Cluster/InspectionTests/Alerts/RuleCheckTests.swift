@@ -207,4 +207,47 @@ struct RuleCheckTests {
         #expect(
             check.results([rule], of: GroupsView([], isComplete: false), Context(), at: 0).unknownChecks == ["lag"])
     }
+
+    /// One letter for each inspection of a topic with these ends, as in `verdicts`. The rule allows two minutes.
+    private func silence(_ ends: [Offset?], topic: String = "t") -> String {
+        var check = SilentTopicCheck(pace: Self.pace)
+        var rule = AlertRule(name: "r", owner: Self.owner, group: "", measure: .silent, threshold: 120)
+        rule.topic = topic
+        var letters = ""
+        for (minute, end) in ends.enumerated() {
+            var view = GroupsView([], isComplete: true)
+            view.logs = { _ in
+                guard let end else { return nil }
+                return [Offset(0)..<end]
+            }
+            let results = check.results([rule], of: view, Context(), at: Self.time(minute))
+            letters += results.observations.isEmpty ? (results.unknownKeys.isEmpty ? "." : "?") : "w"
+        }
+        return letters
+    }
+
+    @Test("a topic is silent while its end stands, and unknown until an inspector has watched it long enough")
+    func silentTopic() {
+        #expect(self.silence([5, 6, 6, 6, 6, 7]) == "?..ww.")
+        #expect(self.silence([5, 5, 5]) == "??w")
+        #expect(self.silence([5, 6, nil, 6]) == "?.?w")
+    }
+
+    @Test("a topic stays silent when it is deleted, and a rule sees only a topic that its owner may describe")
+    func deletedOrHiddenTopic() {
+        #expect(self.silence([5, 5, 5, 0, 5]) == "??ww.")
+        #expect(self.silence([5, 5, 5], topic: "secret") == "...")
+    }
+
+    @Test("the finding of a rule on a topic is hidden from a reader who may not describe the topic")
+    func hiddenFinding() {
+        var seen = Observation(check: "lag", subject: "topic 't'", severity: .warning, value: "", cause: "", remedy: "")
+        seen.rule = "r"
+        seen.topics = ["t"]
+        let finding = Finding(seen, since: 0)
+        let shown: [Finding?] = [true, false].map { mayDescribe in
+            finding.redacted(mayDescribeGroup: { _ in true }, mayDescribeTopic: { _ in mayDescribe })
+        }
+        #expect(shown == [finding, nil])
+    }
 }

@@ -13,6 +13,8 @@ struct FileErrorTests {
         let cases: [(String, [String])] = [
             ("group_prefix: '', measure: records, threshold: 0", []),
             ("group: g, measure: seconds, threshold: 0", ["f:1: 'threshold' must be from 1 second to a year"]),
+            ("topic: t, measure: silent", []),
+            ("measure: silent", ["f:1: 'topic' is required for the measure silent"]),
             ("group: g, measure: bytes", ["f:1: 'threshold' is required for the measure bytes"]),
             ("group: '', measure: stalled", ["f:1: 'group' must have 1 to 1000 bytes"]),
             ("group: g, measure: stalled, receivers: [a, a]", ["f:1: 'receivers' must be at most 8 different names"]),

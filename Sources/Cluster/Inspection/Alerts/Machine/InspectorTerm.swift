@@ -5,6 +5,7 @@ import Metadata
 package struct InspectorTerm: Sendable {
     private let pace: Pace
     private var rules: RuleCheck
+    private var silentTopics: SilentTopicCheck
     private var adviser = Adviser()
     private var assessedAt: Instant?
     private var resumedAt: Timestamp?
@@ -17,6 +18,7 @@ package struct InspectorTerm: Sendable {
     package init(pace: Pace) {
         self.pace = pace
         self.rules = RuleCheck(pace: pace)
+        self.silentTopics = SilentTopicCheck(pace: pace)
     }
 
     package var mayCloseDays: Bool { self.inspections >= Self.inspectionsBeforeReport }
@@ -48,6 +50,7 @@ package struct InspectorTerm: Sendable {
         results.add(GivenUpCheck.results(of: groups, letterTopic: view.image.deadLetterTopic(ofGroup:)))
         results.add(DeadLetterCheck.results(of: groups, pace: self.pace))
         results.add(self.rules.results(rules, of: groups, context, at: view.time))
+        results.add(self.silentTopics.results(rules, of: groups, context, at: view.time))
         return results
     }
 

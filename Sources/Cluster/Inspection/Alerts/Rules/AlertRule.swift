@@ -1,6 +1,6 @@
 package import Core
 
-/// A condition on the progress of groups. Each group that meets it has a finding.
+/// A condition on the progress of groups, or on one topic. Each group or topic that meets it has a finding.
 package struct AlertRule: Hashable, Sendable {
     package enum Measure: String, CaseIterable, Sendable {
         /// The unread records, summed over the partitions.
@@ -12,6 +12,8 @@ package struct AlertRule: Hashable, Sendable {
         case stalled
         /// Retention will delete unread records within `threshold` seconds, or has deleted them.
         case expiring
+        /// The topic has got no record for `threshold` seconds. Such a rule has an empty `group`.
+        case silent
     }
 
     /// Who has made a rule or a silence. Their rights limit what it does.
@@ -42,7 +44,7 @@ package struct AlertRule: Hashable, Sendable {
     package var isPrefix = false
     package var topic: String?
     package var measure: Measure
-    /// Required for lags. Without it, `stalled` means 5 minutes and `expiring` one hour.
+    /// Required for lags. Without it, `stalled` and `silent` mean 5 minutes, and `expiring` one hour.
     package var threshold: Int64?
     /// How long the condition must hold.
     package var duration = Interval.zero
@@ -67,19 +69,24 @@ package struct AlertRule: Hashable, Sendable {
 
     package func check() throws(InspectorError) {
         try Self.check(name: self.name)
-        guard self.group.utf8.count <= 1000, self.isPrefix || !self.group.isEmpty else {
-            throw .invalid(self.isPrefix ? "group_prefix" : "group", "must have 1 to 1000 bytes")
+        let field = self.isPrefix ? "group_prefix" : "group"
+        let hasGroups = self.isPrefix || !self.group.isEmpty
+        if self.measure == .silent {
+            guard !hasGroups else { throw .invalid(field, "cannot be combined with the measure silent") }
+            guard self.topic != nil else { throw .invalid("topic", "is required for the measure silent") }
+        } else if !hasGroups || self.group.utf8.count > 1000 {
+            throw .invalid(field, "must have 1 to 1000 bytes")
         }
         switch (self.measure, self.threshold) {
         case (.records, nil), (.bytes, nil), (.seconds, nil):
             throw .invalid("threshold", "is required for the measure \(self.measure.rawValue)")
         case (.records, let limit?), (.bytes, let limit?):
             guard limit >= 0 else { throw .invalid("threshold", "must not be negative") }
-        case (.seconds, let limit?), (.stalled, let limit?), (.expiring, let limit?):
+        case (.seconds, let limit?), (.stalled, let limit?), (.expiring, let limit?), (.silent, let limit?):
             guard (1...366 * 86_400).contains(limit) else {
                 throw .invalid("threshold", "must be from 1 second to a year")
             }
-        case (.stalled, nil), (.expiring, nil): break
+        case (.stalled, nil), (.expiring, nil), (.silent, nil): break
         }
         guard (Interval.zero...Self.durationMax).contains(self.duration) else {
             throw .invalid("for_seconds", "must be from 0 to a week")

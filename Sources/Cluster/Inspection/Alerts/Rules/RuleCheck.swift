@@ -21,7 +21,7 @@ package protocol RuleContext {
     func retention(of topic: String) -> Retention
 }
 
-/// Evaluates the alert rules. It remembers the offsets of the groups that rules watch, which a failover forgets.
+/// Evaluates the rules on groups. It remembers the offsets of the groups that rules watch, which a failover forgets.
 package struct RuleCheck: Sendable {
     private struct Place: Hashable {
         var group: ExactText
@@ -48,7 +48,7 @@ package struct RuleCheck: Sendable {
     ) -> CheckResults {
         var results = CheckResults()
         var trails: [Place: OffsetTrail] = [:]
-        for rule in rules {
+        for rule in rules where rule.measure != .silent {
             var met: [Observation] = []
             let matching = view.groups(withPrefix: rule.group).prefix {
                 rule.isPrefix || $0.id.utf8.count == rule.group.utf8.count
@@ -64,6 +64,7 @@ package struct RuleCheck: Sendable {
                     case .records, .bytes, .seconds: Self.lag(rule, group, own, at: now)
                     case .stalled: self.stall(rule, group, own, at: now)
                     case .expiring: Self.expiry(rule, group, own, context, at: now)
+                    case .silent: Verdict.clear
                     }
                 switch verdict {
                 case .clear where group.hasAllPositions: break

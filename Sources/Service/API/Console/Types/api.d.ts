@@ -166,14 +166,14 @@ declare namespace API {
     group: string | null;
     group_prefix: string | null;
     topic: string | null;
-    measure: "records" | "bytes" | "seconds" | "stalled" | "expiring";
+    measure: "records" | "bytes" | "seconds" | "stalled" | "expiring" | "silent";
     threshold: Int64 | null;
     for_seconds: number;
     severity: "warning" | "critical";
     receivers: string[];
     /** Whether it notifies the default receivers. */
     default_receivers: boolean;
-    /** The number of groups for which it fires. */
+    /** The number of groups or topics for which it fires. */
     firing: number;
   }
 

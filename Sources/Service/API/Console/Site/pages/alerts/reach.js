@@ -9,7 +9,7 @@ const GROUPS_MAX = 1000;
 
 /** @param {RuleScope} rule @param {string} id */
 export const covers = ({ group, group_prefix }, id) =>
-  group === null ? id.startsWith(group_prefix ?? "") : id === group;
+  group_prefix === null ? id === group : id.startsWith(group_prefix);
 
 /** @param {API.GroupSummaryPage | null} page */
 const isComplete = (page) => page !== null && page.total === page.data.length && page.missing_brokers.length === 0;
@@ -21,6 +21,7 @@ export async function idleReasons(rules) {
   /** @type {Map<RuleScope, string>} */
   const reasons = new Map();
   for (const rule of rules) {
+    if (rule.group === null && rule.group_prefix === null) continue;
     const page = all && all.total > GROUPS_MAX ? await list((rule.group ?? rule.group_prefix ?? "").slice(0, 60)) : all;
     if (!page || !isComplete(page)) continue;
     const groups = page.data.filter(({ id }) => covers(rule, id));

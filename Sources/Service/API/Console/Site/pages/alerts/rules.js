@@ -1,4 +1,4 @@
-// The rules that watch groups.
+// The rules that watch groups and topics.
 
 import { h } from "../../core/dom.js";
 import { bytes, duration, plural } from "../../core/format.js";
@@ -8,7 +8,7 @@ import { change, deletion, post } from "../../ui/change.js";
 import { chosenBy } from "../../ui/form.js";
 import { empty } from "../../ui/states.js";
 import { actionsColumn, listTab, localPage, minor, textColumn } from "../../ui/table.js";
-import { addButton, badge, groupLink, iconButton, muted, name, status } from "../../ui/widgets.js";
+import { addButton, badge, groupLink, iconButton, muted, name, status, topicLink } from "../../ui/widgets.js";
 import { idleReasons, loadRules, mayEnd, muteReasons } from "./reach.js";
 
 /** @type {Choices} */
@@ -18,6 +18,7 @@ const MEASURES = [
   ["seconds", "Lag in seconds"],
   ["stalled", "The group is stalled"],
   ["expiring", "Records will expire unread"],
+  ["silent", "The topic gets no records"],
 ];
 
 /** @type {Record<string, Unit | undefined>} */
@@ -36,7 +37,8 @@ async function warnings({ match, group, topic, receivers }) {
 
 /** @param {string} [group] */
 export function addRule(group) {
-  const hasThreshold = (/** @type {Values} */ { measure }) => measure !== "stalled" && measure !== "expiring";
+  const hasThreshold = (/** @type {Values} */ { measure }) => ["records", "bytes", "seconds"].includes(measure);
+  const hasGroup = (/** @type {Values} */ { measure }) => measure !== "silent";
   change({
     title: "Add an alert rule",
     fields: [
@@ -46,8 +48,9 @@ export function addRule(group) {
         label: "Watch",
         options: [["group", "One group"], ["group_prefix", "Groups with a prefix"]],
         short: true,
+        when: hasGroup,
       },
-      { name: "group", label: "Group", value: group, short: true },
+      { name: "group", label: "Group", value: group, short: true, when: hasGroup },
       { name: "topic", label: "Topic", placeholder: "All", short: true },
       { name: "measure", label: "Measure", options: MEASURES, short: true },
       {
@@ -61,6 +64,7 @@ export function addRule(group) {
       { name: "seconds", label: "For", unit: "seconds", value: "300", short: true, when: hasThreshold },
       chosenBy("measure", { name: "stalled", label: "For", unit: "seconds", value: "300", required: false }),
       chosenBy("measure", { name: "expiring", label: "Within", unit: "seconds", value: "3600", required: false }),
+      chosenBy("measure", { name: "silent", label: "For", unit: "seconds", value: "300", required: false }),
       { name: "severity", label: "Severity", options: [["warning", "Warning"], ["critical", "Critical"]], short: true },
       {
         name: "receivers",
@@ -71,13 +75,13 @@ export function addRule(group) {
     ],
     submit: "Add rule",
     warnings,
-    call: ({ name, match, group, topic, measure, threshold, seconds, stalled, expiring, severity, receivers }) =>
+    call: ({ name, match, group, topic, measure, threshold, seconds, severity, receivers, ...windows }) =>
       post("alerts/rules", {
         name,
-        [match]: group,
+        ...match ? { [match]: group } : {},
         topic: topic || undefined,
         measure,
-        threshold: (threshold || stalled || expiring).trim() || undefined,
+        threshold: (threshold || windows[measure] || "").trim() || undefined,
         for_seconds: integer(seconds),
         severity,
         receivers: list(receivers),
@@ -96,6 +100,7 @@ function condition({ measure, threshold, for_seconds }) {
     seconds: `Lag above ${duration(threshold)}`,
     stalled: `Stalled for ${duration(threshold ?? 300)}`,
     expiring: `Records expire unread within ${duration(threshold ?? 3600)}`,
+    silent: `No records for ${duration(threshold ?? 300)}`,
   }[measure];
   return [text, for_seconds > 0 && muted(`, after ${duration(for_seconds)}`)];
 }
@@ -122,8 +127,9 @@ export const ruleColumns = [
   textColumn("Rule", (rule) => rule.name),
   textColumn("State", state),
   textColumn("Group", ({ group, group_prefix, topic }) => [
-    typeof group === "string" ? groupLink(group) : [name(group_prefix ?? ""), " ", badge("Prefix")],
-    topic && muted(` on ${topic}`),
+    group !== null && groupLink(group),
+    group_prefix !== null && [name(group_prefix), " ", badge("Prefix")],
+    topic && muted(" on ", topicLink(topic)),
   ]),
   minor(textColumn("Condition", condition)),
   minor(
