@@ -83,6 +83,15 @@ def test_chosen_letters_and_then_all_are_sent_back_once(cluster):
     assert (queue.letters(), queue.sent_back()) == ([], [queue.jobs[index] for index in (1, 0, 2)])
 
 
+@pytest.mark.parametrize("copies", [True, False], ids=["copy", "plain"])
+def test_letters_show_their_jobs_and_can_be_searched(cluster, copies):
+    queue = Queue(cluster, 3, copies=copies)
+    assert [(one["key"]["data"], one["value"]["data"]) for one in queue.letters()] == [(f"k{index}", f"v{index}") for index in range(3)]
+    rows = queue.shell.run(f"groups dead-letters -g {queue.group} --search K1").stdout.splitlines()
+    assert [row.split()[-2:] for row in rows] == [["Key", "Value"], ["k1", "v1"]]
+    assert queue.shell.run(f"groups dead-letters -g {queue.group} --search v7").stdout == "The group has no such dead letters.\n"
+
+
 def test_the_copy_of_a_deleted_job_is_sent_only_on_trust(cluster):
     queue = Queue(cluster, 2, copies=True)
     queue.shell.run(f"topics delete-records --topic {queue.topic} --before-offset 1")

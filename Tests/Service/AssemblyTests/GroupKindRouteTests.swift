@@ -181,6 +181,7 @@ struct GroupKindRouteTests {
                 bob: GET group/dead-letters?id=q&limit=2 -> 200 data.id=[t:0:0,t:0:1]; data.time=[null,null];
                     data.delivery_count=[2,2]; cursor=0:2-9223372036854775807
                 GET group/dead-letters?id=q&cursor=0:2-9223372036854775807 -> 200 data.id=[t:0:2]; cursor=null
+                bob: GET group/dead-letters?id=q&search=b -> 200 data.id=[t:0:1]; data.value.data=[b]
                 bob: POST group/redrive?id=q {"all":true} -> 403 message~needs Read
                 POST group/redrive?id=q {"letters":["t:0:0","t:0:9","0:1"],"discard":true} -> 200 done=1; failed=2
                 POST group/redrive?id=q {"all":true} -> 200 done=2

@@ -196,6 +196,29 @@ struct RedriveTests {
         }
     }
 
+    @Test("a letter shows its copy or else its original, and a search pages through keys and values")
+    func jobs() throws {
+        try self.run { api in
+            try self.write(api, offset: 1)
+            try self.write(api, offset: 2, copy: "Copy")
+            try self.write(api, offset: 0)
+            try self.write(api, offset: 2)
+            try api.allow("bob", "ALL GROUP q", "DESCRIBE TOPIC t", "READ TOPIC dlq.t", pattern: "PREFIXED")
+            try api.play(
+                #"""
+                GET group/dead-letters?id=q -> 200 data.value.data=[b,Copy,a,c]; unread=0
+                GET group/dead-letters?id=q&search=C&limit=1 -> 200 data.id=[0:1]; cursor>next
+                GET group/dead-letters?id=q&search=C&cursor=<next> -> 200 data.id=[0:3]; cursor=null
+                GET group/dead-letters?id=q&search=why -> 200 data=[]
+                until bob: GET group/dead-letters?id=q -> 200 data.id=[0:0,0:1,0:2,0:3]; unread=3
+                bob: GET group/dead-letters?id=q&search=c -> 200 data.id=[0:1]; unread=3
+                """#)
+            try self.write(api, offset: 99)
+            try self.write(api, offset: 0, topic: "missing")
+            try api.play("GET group/dead-letters?id=q&search=a -> 200 data.id=[0:2]; unread=2")
+        }
+    }
+
     @Test("a further letter of a job is sent by a later request only if that allows duplicates")
     func twoLetters() throws {
         try self.run { api in

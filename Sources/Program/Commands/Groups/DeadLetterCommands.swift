@@ -14,6 +14,7 @@ enum DeadLetterCommands {
         options: [
             GroupsCommand.groupOption,
             OptionDeclaration("--limit", value: "COUNT", "The most letters to show; default: 1000."),
+            OptionDeclaration("--search", value: "TEXT", "Only jobs with this text in their key or value."),
         ] + AdminOutput.options)
 
     static let redriveDeclaration = CommandDeclaration(
@@ -38,13 +39,15 @@ enum DeadLetterCommands {
     static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let group = parsed.required("--group")
         let limit: Int = try parsed.integer("--limit", least: 1, most: 100_000) ?? 1000
+        let search: String? = parsed.value("--search")
         let page = try ClientSession.administer(parsed) { admin -> DeadLetterPage in
             let queue = DeadLetterQueue(group: group, admin: admin)
             do {
-                var page = try await queue.list(from: nil, limit: limit)
+                var page = try await queue.list(from: nil, limit: limit, containing: search)
                 while let cursor = page.next, page.letters.count < limit {
-                    let further = try await queue.list(from: cursor, limit: limit - page.letters.count)
+                    let further = try await queue.list(from: cursor, limit: limit - page.letters.count, containing: search)
                     page.letters += further.letters
+                    page.unreadCount += further.unreadCount
                     page.next = further.next
                 }
                 return page
@@ -52,7 +55,13 @@ enum DeadLetterCommands {
                 throw CommandFailure(error.message)
             }
         }
-        APIView(page, as: DeadLetterPage.output).print(or: self.text(of: page), parsed, terminal)
+        let text = self.text(of: page, isSearch: search != nil)
+        APIView(page, as: DeadLetterPage.output).print(or: text, parsed, terminal)
+        if page.unreadCount > 0 {
+            terminal.complain(
+                "\(AdminOutput.counted(page.unreadCount, "job")) cannot be shown or searched. A job without a copy "
+                    + "must still be in its topic, and needs Read on that topic.")
+        }
         if page.next != nil { terminal.complain("More letters may follow; raise --limit to see them.") }
         return 0
     }
@@ -166,19 +175,20 @@ enum DeadLetterCommands {
         return order
     }
 
-    private static func text(of page: DeadLetterPage) -> String {
-        guard !page.letters.isEmpty else { return "The group has no dead letters.\n" }
+    private static func text(of page: DeadLetterPage, isSearch: Bool) -> String {
+        guard !page.letters.isEmpty else { return "The group has no \(isSearch ? "such " : "")dead letters.\n" }
         var table = TextTable([
             .init("Letter"), .init("Time"), .init("Topic"), .init("Partition", .right), .init("Offset", .right),
-            .init("Deliveries", .right), .init("Cause"),
+            .init("Deliveries", .right), .init("Cause"), .init("Key"), .init("Value"),
         ])
         for letter in page.letters {
             let note = letter.isInterrupted ? " (redrive not finished)" : ""
             let time: String = letter.time == Timestamp.none ? "-" : UTCTime(letter.time).wholeSeconds
-            table.add([
+            let cells: [String] = [
                 "\(letter.id)", time, letter.source.topic, "\(letter.source.partition)",
                 "\(letter.sourceOffset)", letter.deliveryCount?.description ?? "-", letter.cause + note,
-            ])
+            ]
+            table.add(cells + letter.excerpts)
         }
         return table.text
     }

@@ -104,7 +104,7 @@ package struct Admin: Sendable {
     }
 
     /// The metadata of those of the topics that exist and that the user may describe, sorted by name.
-    func visibleTopics(among names: Set<String>) async throws(ClientError) -> [TopicMetadata] {
+    package func visibleTopics(among names: Set<String>) async throws(ClientError) -> [TopicMetadata] {
         guard !names.isEmpty else { return [] }
         return try await self.snapshot(names.sorted()).sortedTopics(among: names.sorted())
     }

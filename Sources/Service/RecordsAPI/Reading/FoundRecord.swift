@@ -169,7 +169,7 @@ extension FoundRecord.Bytes {
     }
 
     /// Nil unless the bytes are UTF-8. A character that the truncation has cut is left out.
-    private var text: String? {
+    var text: String? {
         guard !self.isBase64 else { return nil }
         return self.shown.withUnsafeBytes { bytes in
             var end = bytes.count

@@ -18,13 +18,15 @@ extension DeadLetterQueue {
             let wanted = source.offsets.clamped(to: place == first ? cursor?.rest ?? source.offsets : source.offsets)
             for jobs in try await self.command("list", wanted, of: source.partition) {
                 for offset in jobs.offsets {
+                    var letter = ListedLetter(
+                        kept: Offset(offset), of: source.partition, deliveryCount: jobs.deliveryCount)
+                    letter.cursor = LetterCursor(
+                        partition: PartitionIndex(Int32(place)), rest: Offset(offset)..<wanted.upperBound)
                     guard page.letters.count < limit else {
-                        page.next = LetterCursor(
-                            partition: PartitionIndex(Int32(place)), rest: Offset(offset)..<wanted.upperBound)
+                        page.next = letter.cursor
                         return page
                     }
-                    page.letters.append(
-                        ListedLetter(kept: Offset(offset), of: source.partition, deliveryCount: jobs.deliveryCount))
+                    page.letters.append(letter)
                 }
             }
         }

@@ -38,11 +38,8 @@ package struct DeadLetterQueue: Sendable {
 
     var now: Instant { self.client.admin.cluster.now }
 
-    /// Up to `limit` letters that were neither sent back nor discarded, by partition and offset.
-    ///
-    /// - Throws: `ClientError` or `APIError`.
-    package func list(from cursor: LetterCursor?, limit: Int) async throws -> DeadLetterPage {
-        precondition(limit > 0)
+    /// A page of `list`, without the jobs.
+    func letters(from cursor: LetterCursor?, limit: Int) async throws -> DeadLetterPage {
         var page = DeadLetterPage(topic: try await self.topic())
         guard let topic = page.topic else { return try await self.listKept(from: cursor, limit: limit) }
         let logs = try await self.logs(of: topic)
@@ -54,6 +51,7 @@ package struct DeadLetterQueue: Sendable {
                 wanted, of: log.partition, limit: limit - page.letters.count, loadsCopies: false, until: deadline)
             for var letter in window.letters {
                 letter.isInterrupted = log.progress.attempt?.letters.contains(letter.id.offset) ?? false
+                letter.cursor = LetterCursor(partition: letter.id.partition, rest: letter.id.offset..<range.upperBound)
                 page.letters.append(letter)
             }
             if window.end < wanted.end {
@@ -157,6 +155,8 @@ package struct DeadLetterPage: Sendable {
     /// Nil if the group has no dead-letter topic. The letters are then its kept jobs.
     package var topic: String?
     package var letters: [ListedLetter] = []
+    /// The letters whose job could not be read. A search leaves them out.
+    package var unreadCount = 0
     /// Nil at the end of the list.
     package var next: LetterCursor?
 }

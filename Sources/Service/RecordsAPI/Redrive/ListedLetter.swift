@@ -16,6 +16,10 @@ package struct ListedLetter: Sendable {
     var copy: QueueJob?
     /// Whether a redrive has begun to send the job, and has not recorded the result.
     package var isInterrupted = false
+    /// In a list: the beginnings of the job's key and value, if it can be read.
+    var job: FoundRecord?
+    /// In a list: where a page begins whose first letter is this one.
+    var cursor: LetterCursor?
 
     /// Longer header values are cut. A topic name has at most 249 bytes.
     private static let textBytesMax = 256
@@ -55,6 +59,26 @@ package struct ListedLetter: Sendable {
         self.deliveryCount = deliveryCount
         self.cause = "Kept without a dead letter."
         self.hasCopy = false
+    }
+
+    /// The job's key and value for a table of text.
+    package var excerpts: [String] {
+        [self.job?.key, self.job?.value].map { (part: FoundRecord.Bytes?) -> String in
+            guard let part else { return "-" }
+            return part.text?.excerpt ?? "(\(part.size) bytes)"
+        }
+    }
+
+    /// The letter itself if it has a copy, and otherwise the original.
+    func placeOfJob(letterTopic: String?) -> (partition: TopicPartition, offset: Offset) {
+        guard self.hasCopy, let letterTopic else { return (self.source, self.sourceOffset) }
+        return (TopicPartition(topic: letterTopic, partition: self.id.partition), self.id.offset)
+    }
+
+    /// False for an original that is newer than the letter, as in a topic that was created again.
+    func mayHaveJob(from time: Timestamp) -> Bool {
+        let lead: Int64 = time - self.time
+        return self.hasCopy || self.time == Timestamp.none || lead <= QueueJob.clockSkewMs
     }
 
     enum Choice {
@@ -130,7 +154,7 @@ struct QueueJob: Hashable, Sendable {
     private static let headersMax = 10_000
     private static let headerOverhead = 200
     /// How far the clock of a job's producer may be ahead of the broker that wrote the letter.
-    private static let clockSkewMs: Int64 = 1000
+    fileprivate static let clockSkewMs: Int64 = 1000
 
     /// Nil if the record has too many headers.
     ///

@@ -88,9 +88,12 @@ struct RedriveRoutes: Sendable {
             let id = r.groupID()
             let cursor = r.query("cursor", optional: LetterCursor.input)
             let limit = r.query("limit", Input<Int>.int(1...1000), default: 100, "The most letters; default: 100.")
+            let search = r.query(
+                "search", optional: Input<String>.text(1...255), "Only jobs with this text in their key or value.")
             return r.returns(DeadLetterPage.output) { call in
                 try await self.turns.run(for: call.caller.account) {
-                    try await self.queue(call[id], call).list(from: call[cursor], limit: call[limit])
+                    try await self.queue(call[id], call)
+                        .list(from: call[cursor], limit: call[limit], containing: call[search])
                 }
             }
         }
@@ -149,6 +152,8 @@ extension DeadLetterPage {
             o.field("source_offset", .offset) { $0.sourceOffset }
             o.field("delivery_count", .int32.orNull) { $0.deliveryCount }
             o.field("cause", .string) { $0.cause }
+            o.field("key", FoundRecord.Bytes.output.orNull, "Of the job, cut at 1 KiB.") { $0.job?.key }
+            o.field("value", FoundRecord.Bytes.output.orNull) { $0.job?.value }
             o.field("has_copy", .bool, "Whether the letter contains the job.") { $0.hasCopy }
             o.field("interrupted", .bool, "A redrive has begun to send it, and has not finished.") {
                 $0.isInterrupted
@@ -158,6 +163,9 @@ extension DeadLetterPage {
             $0.topic
         }
         o.field("data", letter.list, "By partition and offset.") { $0.letters }
+        o.field("unread", .int, "The jobs that could not be read. They have no key or value, and match no search.") {
+            $0.unreadCount
+        }
         o.field("cursor", .string.orNull) { $0.next?.text }
     }
 }

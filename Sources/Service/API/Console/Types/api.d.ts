@@ -478,6 +478,9 @@ declare namespace API {
     source_offset: Int64;
     delivery_count: number | null;
     cause: string;
+    /** Of the job, cut at 1 KiB. */
+    key: RecordBytes | null;
+    value: RecordBytes | null;
     /** Whether the letter contains the job. */
     has_copy: boolean;
     /** A redrive has begun to send it, and has not finished. */
@@ -489,6 +492,8 @@ declare namespace API {
     topic: string | null;
     /** By partition and offset. */
     data: DeadLetter[];
+    /** The jobs that could not be read. They have no key or value, and match no search. */
+    unread: number;
     cursor: string | null;
   }
 

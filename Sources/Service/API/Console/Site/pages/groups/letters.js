@@ -1,13 +1,15 @@
 // The dead letters of a share group.
 
 import { ApiError, get, send } from "../../core/api.js";
+import { h } from "../../core/dom.js";
 import { dateTime, plural } from "../../core/format.js";
 import { rightsOn } from "../../core/rights.js";
 import { refresh } from "../../core/router.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
-import { actionsColumn, column, minor, table, textColumn } from "../../ui/table.js";
+import { actionsColumn, column, minor, searchField, table, textColumn, toolbar, wideColumn } from "../../ui/table.js";
 import { button, card, recordLink } from "../../ui/widgets.js";
+import { preview } from "../records/browser.js";
 
 /** @param {string} id @param {string[]} [letters] */
 function redrive(id, letters) {
@@ -47,30 +49,41 @@ function redrive(id, letters) {
 /** @param {string} topic @param {number} partition @param {string} at */
 const record = (topic, partition, at) => recordLink(`${topic} ${partition}:${at}`, topic, partition, at);
 
+/** The next page with a letter. The URL has the cursor as `offset`. @param {View} view @param {string} id */
+async function loadLetters(view, id) {
+  const search = view.get("search") || null;
+  let page = await get("group/dead-letters", { id, search, cursor: view.get("offset") || null });
+  while (page.data.length === 0 && page.cursor && view.get("search") === (search ?? "")) {
+    const next = await get("group/dead-letters", { id, search, cursor: page.cursor });
+    page = { ...next, unread: page.unread + next.unread };
+  }
+  return page;
+}
+
 /** @param {View} view @param {string} id */
 export function lettersTab(view, id) {
   const load = () =>
-    Promise.all([
-      get("group/dead-letters", { id, cursor: view.get("cursor") || null }),
-      rightsOn("GROUP", `${id}.apus-redrive`),
-      rightsOn("GROUP", id),
-    ]);
-  return live(view, load, ([{ topic, data, cursor }, onLetters, onGroup]) => {
+    Promise.all([loadLetters(view, id), rightsOn("GROUP", `${id}.apus-redrive`), rightsOn("GROUP", id)]);
+  const region = live(view, load, ([{ topic, data, cursor, unread }, onLetters, onGroup]) => {
     const allows = topic ? onLetters : onGroup;
     return card(
       plural(data.length, "letter"),
       [
-        cursor && button("Next page", () => view.set({ cursor })),
-        allows("READ") && button("Send all back", () => redrive(id)),
+        unread > 0 && `${plural(unread, "job")} cannot be read`,
+        cursor && button("Next page", () => view.set({ offset: cursor })),
+        allows("READ") && !view.get("search") && button("Send all back", () => redrive(id)),
       ],
       table("Dead letters", data, [
         column("Letter", (row) => topic ? record(topic, row.partition, row.offset) : row.id),
         minor(column("Time", (row) => dateTime(row.time))),
         column("Job", (row) => record(row.source_topic, row.source_partition, row.source_offset)),
+        minor(column("Key", (row) => h("span.clipped", row.key && preview(row.key)))),
+        wideColumn("Value", (row) => row.value && preview(row.value)),
         textColumn("Cause", (row) => [row.cause, row.interrupted && " (redrive not finished)"]),
         allows("READ") &&
         actionsColumn((row) => button("Send back", () => redrive(id, [row.id]))),
       ]),
     );
-  }, { seconds: 10 });
+  }, { seconds: 30 });
+  return [toolbar(searchField(view, "Search keys and values")), region];
 }

@@ -31,7 +31,7 @@ import { changeSearch, searchForm } from "./search.js";
 const PREVIEW_LENGTH = 300;
 
 /** @param {API.RecordBytes | null} content */
-function preview(content) {
+export function preview(content) {
   if (content === null || content.size === 0) return muted(content ? "empty" : "null");
   const text = decodedText(content);
   const format = SCHEMA_TYPES[content.decoded?.type ?? ""];
