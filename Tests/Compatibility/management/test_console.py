@@ -34,6 +34,7 @@ PAGES = [
     ("topic", {"name": "orders"}, "order-119"),
     ("topic", {"name": "orders", "tab": "partitions"}, "End offset"),
     ("topic", {"name": "orders", "tab": "groups"}, "billing"),
+    ("topic", {"name": "orders", "tab": "connectors"}, "No connector has used this topic"),
     ("topic", {"name": "orders", "tab": "schemas"}, "No schemas yet"),
     ("topic", {"name": "orders", "tab": "configs"}, "retention.ms"),
     ("groups", {}, "billing"),

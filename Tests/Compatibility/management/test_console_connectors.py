@@ -74,6 +74,30 @@ def test_a_connector_from_its_creation_to_its_deletion(worker, console):
     console.forgive("404.*/config")
 
 
+def test_a_connector_its_topic_its_table_and_its_group_link_to_each_other(api, worker, console):
+    api("POST", "topics", {"name": "linked", "partitions": 1})
+    offsets = {"offsets": [{"topic": "linked", "partition": 0, "offset": 0}]}
+    wait_until(lambda: api.request("POST", "group/offsets", offsets, id="connect-sink")[0] == 204, 20, "the sink has a group")
+    worker.configs["sink"] = CONFIG | {"name": "sink", "topics": "linked"}
+    worker.configs["other"] = CONFIG | {"name": "other"}
+
+    def link(name):
+        return console.main.get_by_role("link", name=name, exact=True)
+
+    console.open("connector", cluster="shop", name="sink")
+    tables = {"data": [{"topic": "linked", "name": "kafka.linked"}], "total": 1}
+    console.page.route("**/apus/v1/tables?*", lambda route: route.fulfill(json=tables))
+    link("linked").click()
+    expect(link("kafka.linked")).to_have_attribute("href", "#/table?name=linked")
+    console.main.locator("nav.tabs").get_by_role("link", name="Connectors").click()
+    expect(link("sink")).to_be_visible()
+    expect(link("other")).to_have_count(0)
+    link("sink").click()
+    link("connect-sink").click()
+    link("sink").click()
+    console.sees("on shop")
+
+
 def test_offsets_are_reset_only_after_a_stop_and_a_confirmation(worker, console):
     worker.configs["db"] = CONFIG | {"name": "db"}
     console.open("connector", cluster="shop", name="db")

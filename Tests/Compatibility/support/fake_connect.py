@@ -165,7 +165,7 @@ class FakeWorker(http.server.ThreadingHTTPServer):
                 config = config | self.stale.get(name, {})
                 return 200, [{"id": task, "config": config | {"copy": resolved(config.get("pin"))}} for task in self.task_ids(name)]
             case ["GET", "topics"]:
-                return 200, {name: {"topics": []}}
+                return 200, {name: {"topics": config["topics"].split(",") if "topics" in config else []}}
             case ["GET", "offsets"]:
                 return 200, {"offsets": [{"partition": self.partition, "offset": {"position": 1}}]}
             case [_, "offsets"]:

@@ -10,7 +10,7 @@ import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { column, listTab, minor, numberColumn, tableCard, textColumn } from "../../ui/table.js";
 import { addButton, button, groupLink, heading, link, menu, mono, muted } from "../../ui/widgets.js";
-import { noticeSlot, stats, status, tabs } from "../../ui/widgets.js";
+import { noticeSlot, stats, status, tabs, topicLink } from "../../ui/widgets.js";
 import { createConnector, editConnector, pathOf, read } from "./form.js";
 
 /** @type {Record<string, Tone>} */
@@ -28,6 +28,57 @@ async function loadCluster(cluster) {
   return found;
 }
 
+/** The topics that a connector has read or written. @param {string} cluster @param {string} name */
+async function topicsOf(cluster, name) {
+  /** @type {Record<string, { topics: string[] } | undefined> | null} */
+  const used = await optional(read(cluster, "connectors", name, "topics"));
+  return used?.[name]?.topics ?? [];
+}
+
+/** @param {(cluster: API.ConnectCluster) => boolean} isWanted */
+async function connectorsOf(isWanted) {
+  const clusters = await Promise.all((await get("connect")).data.filter(isWanted).map(({ name }) => loadCluster(name)));
+  return clusters.flatMap(({ name, connectors }) => connectors.map((one) => ({ ...one, cluster: name })));
+}
+
+/** @type {Column<Connector & { cluster: string }>[]} */
+const columns = [
+  textColumn("Connector", ({ cluster, name }) => link(name, "connector", { cluster, name })),
+  minor(column("Type", ({ type }) => words(type))),
+  column("State", stateOf),
+  numberColumn("Running tasks", running),
+  numberColumn("Lag", ({ lag }) => count(lag)),
+  textColumn("Problem", ({ cause }) => cause),
+];
+
+/** It asks about each connector, so it loads once. @param {View} view @param {string} topic */
+export function connectorsOfTopic(view, topic) {
+  async function load() {
+    const found = [];
+    for (const one of await connectorsOf(() => true)) {
+      if (view.signal.aborted) break;
+      if ((await topicsOf(one.cluster, one.name)).includes(topic)) found.push(one);
+    }
+    return found;
+  }
+  const none = () => h("div.card", empty("No connector has used this topic"));
+  return live(view, load, (all) => all.length > 0 ? tableCard("Connectors", null, all, columns) : none(), {
+    seconds: 0,
+  });
+}
+
+/** The sink that a group belongs to, if any. @param {View} view @param {string} id */
+export function connectorOfGroup(view, id) {
+  async function load() {
+    const all = await connectorsOf(({ sink_group_prefix }) => id.startsWith(sink_group_prefix ?? "connect-"));
+    return all.filter(({ group }) => group === id);
+  }
+  return live(view, load, (all) => all.length > 0 && tableCard("Connector", null, all, columns), {
+    seconds: 0,
+    isOptional: true,
+  });
+}
+
 /** @param {View} view */
 export function connectorsPage(view) {
   async function clusters() {
@@ -41,15 +92,6 @@ export function connectorsPage(view) {
       data: cluster ? (await loadCluster(cluster)).connectors.map((one) => ({ ...one, cluster })) : [],
     };
   }
-  /** @type {Column<Connector & { cluster: string }>[]} */
-  const columns = [
-    textColumn("Connector", ({ cluster, name }) => link(name, "connector", { cluster, name })),
-    minor(column("Type", ({ type }) => words(type))),
-    column("State", stateOf),
-    numberColumn("Running tasks", running),
-    numberColumn("Lag", ({ lag }) => count(lag)),
-    textColumn("Problem", ({ cause }) => cause),
-  ];
   const advice = "Set apus.connect.allowed.urls, and run apus connect up. You need Describe on the workers' group.";
   const none = (/** @type {{ cluster?: string }} */ { cluster }) =>
     cluster ? empty("No connectors yet") : empty("No Connect cluster", advice);
@@ -116,11 +158,11 @@ export function connectorPage(view) {
     if (!one) throw new ApiError(404, "The workers do not list this connector. A new one takes a moment.");
     /** @type {Settings | null} */
     const config = cluster.may_see_configs ? await optional(read(cluster.name, "connectors", name, "config")) : null;
-    return { cluster, one, config };
+    return { cluster, one, config, topics: await topicsOf(cluster.name, name) };
   }
   const list = `connectors?tab=${view.get("cluster")}`;
   const head = (parts = {}) => heading(name, { parent: [list, "Connectors"], ...parts });
-  return live(view, load, ({ cluster, one, config }) => [
+  return live(view, load, ({ cluster, one, config, topics }) => [
     head({ text: [one.class, ` on ${cluster.name}`], actions: actions(cluster, one) }),
     noticeSlot("bad", one.cause),
     stats([
@@ -139,6 +181,7 @@ export function connectorPage(view) {
       column("Worker", ({ worker }) => worker),
       textColumn("Problem", ({ cause }) => cause),
     ]),
+    topics.length > 0 && tableCard("Topics", null, topics.toSorted(), [textColumn("Topic", topicLink)]),
     config && tableCard("Configs", null, Object.keys(config).sort(), [
       textColumn("Name", mono),
       textColumn("Value", (key) => config[key] ?? muted("Hidden")),

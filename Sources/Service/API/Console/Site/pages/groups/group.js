@@ -25,6 +25,7 @@ import {
 import { covers, loadRules } from "../alerts/reach.js";
 import { addRule, checkRules, ruleColumns } from "../alerts/rules.js";
 import { configsTab } from "../configs.js";
+import { connectorOfGroup } from "../connectors/pages.js";
 import { findingList } from "../findings.js";
 import { deleteGroup, deleteOffsets, resetOffsets } from "./actions.js";
 import {
@@ -180,6 +181,7 @@ export function groupPage(view) {
         : view.get("tab") === "letters"
         ? lettersTab(view, id)
         : live(view, () => loadAlerts(id), alertsCard, { isOptional: true }),
+      connectorOfGroup(view, id),
     ),
   ];
 }

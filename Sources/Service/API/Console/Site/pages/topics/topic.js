@@ -7,6 +7,7 @@ import { may, rightsOn } from "../../core/rights.js";
 import { live } from "../../ui/live.js";
 import { addButton, badge, heading, link, menu, notice, stats, tabs } from "../../ui/widgets.js";
 import { configsTab } from "../configs.js";
+import { connectorsOfTopic } from "../connectors/pages.js";
 import { groupList } from "../groups/list.js";
 import { recordsTab } from "../records/browser.js";
 import { produce } from "../records/produce.js";
@@ -64,15 +65,24 @@ function summary([topic, allows]) {
   ];
 }
 
+/** @param {API.TablePage} tables @param {string} name */
+function tableNotice({ data }, name) {
+  const table = data.find(({ topic }) => topic === name);
+  return table && notice("info", "This topic has the table ", link(table.name, "table", { name }), ".");
+}
+
 /** @param {View} view */
 export function topicPage(view) {
   const name = view.get("name");
+  const loadTables = () => get("tables", { search: name, limit: 1000 });
   const sections = h(
     "div.stack",
+    live(view, loadTables, (tables) => tableNotice(tables, name), { seconds: 0, isOptional: true }),
     tabs(view, "topic", { name }, [
       ["records", "Records", () => recordsTab(view, name)],
       ["partitions", "Partitions", () => partitionsTab(view, name)],
       ["groups", "Groups", () => groupList(view, name)],
+      ["connectors", "Connectors", () => connectorsOfTopic(view, name)],
       ["schemas", "Schemas", () => subjectList(view, name)],
       ["configs", "Configs", () => configsTab(view, { type: "topic", name })],
     ]),
