@@ -81,7 +81,7 @@ struct QueueCheckTests {
         #expect(seen.map(\.after) == [Interval.seconds(60)])
     }
 
-    /// The share groups have the dead-letter topic `dlq`, and have written so many letters. Only `q` may have a redrive.
+    /// The share groups have written so many letters to `dlq`. Only `q` may have a redrive.
     private static func givenUp(
         written: [String: Int64], logs: [Range<Offset>]?, redrivenTo: Offset? = nil, isComplete: Bool = true
     ) -> CheckResults {

@@ -45,7 +45,8 @@ enum DeadLetterCommands {
             do {
                 var page = try await queue.list(from: nil, limit: limit, containing: search)
                 while let cursor = page.next, page.letters.count < limit {
-                    let further = try await queue.list(from: cursor, limit: limit - page.letters.count, containing: search)
+                    let further = try await queue.list(
+                        from: cursor, limit: limit - page.letters.count, containing: search)
                     page.letters += further.letters
                     page.unreadCount += further.unreadCount
                     page.next = further.next

@@ -35,7 +35,7 @@ struct FindingRoom {
 
     /// The state of the inspector is in memory, and goes to other brokers in one response.
     static let ruleFindingsMax = 10_000
-    /// The open findings of the cluster's checks of groups and connectors, for each severity. Further ones wait for room.
+    /// The open findings of the checks of groups and connectors, for each severity. Further ones wait for room.
     private static let groupCheckMax = 1000
 
     init(

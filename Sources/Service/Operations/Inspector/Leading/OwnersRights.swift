@@ -29,7 +29,7 @@ final class OwnersRights: RuleContext {
         self.allows(.alterConfigs, owner, .cluster, ResourceType.clusterName)
     }
 
-    /// The account that is also told of the findings about a cluster's connectors; nil if only operators may change them.
+    /// The account that also gets the findings about a cluster's connectors; nil if only operators may change them.
     func tenant(of cluster: ConnectCluster) -> String? {
         let list = self.image.accessControl
         let accounts = list.accounts(granted: .alterConfigs, on: .group, cluster.group)
