@@ -24,7 +24,7 @@ package struct Finding: Hashable, Sendable {
 
     package var key: FindingKey { self.observation.key }
     /// Whether it is from the rule of an account that is not an operator.
-    package var isOfTenant: Bool { self.observation.tenant != nil }
+    package var isOfTenant: Bool { self.observation.tenant != nil && self.observation.rule != nil }
 
     package var severity: Severity { self.resolvedAt == nil ? self.observation.severity : self.peak }
     package var state: String { self.resolvedAt == nil ? "firing" : "resolved" }
@@ -50,11 +50,14 @@ package struct Finding: Hashable, Sendable {
 }
 
 extension Finding {
-    /// The finding without the topics that a reader may not describe; nil if it is about such a group.
+    /// The finding without the topics that a reader may not describe; nil if it is about such a group, or from a rule
+    /// on such a topic.
     package func redacted(mayDescribeGroup: (String) -> Bool, mayDescribeTopic: (String) -> Bool) -> Finding? {
-        guard self.observation.group.map(mayDescribeGroup) ?? true else { return nil }
+        let seen = self.observation
+        guard seen.group.map(mayDescribeGroup) ?? true else { return nil }
+        if seen.group == nil, seen.rule != nil, !seen.topics.allSatisfy(mayDescribeTopic) { return nil }
         var shown = self
-        shown.observation = self.observation.hidingTopics(unless: mayDescribeTopic)
+        shown.observation = seen.hidingTopics(unless: mayDescribeTopic)
         return shown
     }
 }

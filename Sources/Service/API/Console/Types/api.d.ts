@@ -167,14 +167,14 @@ declare namespace API {
     group: string | null;
     group_prefix: string | null;
     topic: string | null;
-    measure: "records" | "bytes" | "seconds" | "stalled" | "expiring";
+    measure: "records" | "bytes" | "seconds" | "stalled" | "expiring" | "silent";
     threshold: Int64 | null;
     for_seconds: number;
     severity: "warning" | "critical";
     receivers: string[];
     /** Whether it notifies the default receivers. */
     default_receivers: boolean;
-    /** The number of groups for which it fires. */
+    /** The number of groups or topics for which it fires. */
     firing: number;
   }
 
@@ -479,6 +479,9 @@ declare namespace API {
     source_offset: Int64;
     delivery_count: number | null;
     cause: string;
+    /** Of the job, cut at 1 KiB. */
+    key: RecordBytes | null;
+    value: RecordBytes | null;
     /** Whether the letter contains the job. */
     has_copy: boolean;
     /** A redrive has begun to send it, and has not finished. */
@@ -490,6 +493,8 @@ declare namespace API {
     topic: string | null;
     /** By partition and offset. */
     data: DeadLetter[];
+    /** The jobs that could not be read. They have no key or value, and match no search. */
+    unread: number;
     cursor: string | null;
   }
 
@@ -594,7 +599,7 @@ declare namespace API {
     group: string | null;
     /** Its problem has ended, and it is resolved if that lasts. */
     recovering: boolean;
-    /** It is from a rule or connector of another account, which is not an operator. */
+    /** It is from a rule of another account, which is not an operator. */
     foreign: boolean;
   }
 
