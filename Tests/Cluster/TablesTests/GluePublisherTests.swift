@@ -1,5 +1,6 @@
 import Core
 import Testing
+import Wire
 
 @testable import Tables
 
@@ -28,6 +29,22 @@ struct GluePublisherTests {
         let columns: [JSONValue] = bench.glue.lastInput["StorageDescriptor"]?["Columns"]?.array ?? []
         let types: [String] = columns.prefix(6).compactMap { $0["Type"]?.string }
         #expect(types == ["int", "bigint", "int", "timestamp", "binary", "array<struct<key:string,value:binary>>"])
+    }
+
+    @Test("Glue keeps the former table until a rebuild has caught up")
+    func rebuild() throws {
+        let bench = try self.publishing()
+        for _ in 0..<2 { try bench.commit() }
+        bench.wait(10)
+        let former = try #require(bench.glue.metadataURL(of: "orders"))
+        _ = try bench.ask(.rebuild(ends: [0: TablePosition(offset: 20, epoch: .unknown)], acceptsLoss: false))
+        try bench.commit()
+        bench.wait(10)
+        #expect(bench.glue.metadataURL(of: "orders") == former)
+        try bench.commit()
+        bench.wait(10)
+        #expect(self.currentURL(bench) != former)
+        #expect(bench.glue.metadataURL(of: "orders") == self.currentURL(bench))
     }
 
     @Test("the tables of other programs and clusters stay, and a taken name is reported")

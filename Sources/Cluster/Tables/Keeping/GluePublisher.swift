@@ -101,8 +101,10 @@ struct GluePublisher: Sendable {
         }
         for id in names.keys.sorted() {
             guard let name = names[id], let content = keepers[id]?.content else { continue }
+            // Glue keeps naming the former table, whose files stay until the new one has caught up.
+            guard content.ledger.rebuild == nil else { continue }
             if content.metadata.location != context.location {
-                problems[id] = "the table was created in another store; build it again"
+                problems[id] = "the table was created in another store; run 'apus tables rebuild'"
             } else if let entry = entries[name], entry.topic != id {
                 problems[id] = "it has another table named '\(name)'; delete that one, or use another database"
             } else if entries[name]?.metadataURL != context.location.url(of: content.key) {
