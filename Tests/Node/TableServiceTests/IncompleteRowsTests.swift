@@ -83,6 +83,7 @@ import Wire
         #expect(files.map(\.file.rowCount) == [1])
         #expect(try self.completed(rows, from: files) == ["1eb", "2-f!", "3g-!"])
         #expect(rows.errorCount == 2)
+        #expect(rows.firstError != nil)
     }
 
     @Test("a value comes from an earlier row group, and the round ends after one with omissions")
@@ -91,6 +92,7 @@ import Wire
         #expect(rows.cursors[0].offset.rawValue == 4)
         #expect(try self.completed(rows, from: output.take()) == ["1cg"])
         #expect(rows.errorCount == 0)
+        #expect(rows.firstError == nil)
     }
 
     @Test("a value comes from the committed row, unless the round has deleted it", arguments: [1, 1_000_000])

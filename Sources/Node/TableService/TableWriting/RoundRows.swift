@@ -16,7 +16,7 @@ final class RoundRows {
     /// The rows with `_kafka_error`, without those of `IncompleteRows`.
     private var flushedErrorCount = 0
     /// The start of the first of these errors.
-    private(set) var firstError: String?
+    private var firstFlushedError: String?
     private let output: OutputFiles
     private let hash: KeyHash?
     /// Nil if keys are compared by their bytes.
@@ -60,6 +60,15 @@ final class RoundRows {
     /// The rows with `_kafka_error`.
     var errorCount: Int {
         self.changes.values.reduce(self.flushedErrorCount) { $0 + ($1.incomplete?.errorCount ?? 0) }
+    }
+
+    /// The start of the first error, also of an incomplete row that was written.
+    var firstError: String? {
+        self.firstFlushedError ?? self.changes.keys.sorted().compactMap { self.changes[$0]?.incomplete?.firstError }.first
+    }
+
+    static func start(ofError bytes: UnsafeRawBufferPointer) -> String {
+        String(decoding: bytes.prefix(Self.errorBytesMax), as: UTF8.self)
     }
 
     /// What the files cover after `flush`. A truncation without effect counts as skipped, which raises a finding.
@@ -192,9 +201,7 @@ final class RoundRows {
                     omissions[row]?.notes.isEmpty == false ? nil : self.column(.error).bytes(row: row)
                 }
                 self.flushedErrorCount += errors.count
-                if self.firstError == nil, let first = errors.first {
-                    self.firstError = String(decoding: first.prefix(Self.errorBytesMax), as: UTF8.self)
-                }
+                if self.firstFlushedError == nil { self.firstFlushedError = errors.first.map(Self.start(ofError:)) }
             }
             guard let hash = self.hash else {
                 try self.output.write(buffer, rows: part.rows, to: part.partition)
