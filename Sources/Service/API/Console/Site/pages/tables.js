@@ -80,8 +80,10 @@ export function tablePage(view) {
   const topic = view.get("name");
   const load = () => get("tables/{topic}", { topic });
   const sample = async () => (await rightsOn("TOPIC", topic))("READ") && get("tables/{topic}/rows", { topic });
+  const tab = (/** @type {string} */ name) => link(name, "topic", { name: topic, tab: name });
+  const text = ["The table of the topic ", topicLink(topic), ", with its ", tab("connectors"), " and ", tab("groups")];
   return [
-    heading(topic, { parent: ["tables", "Tables"], text: ["The table of the topic ", topicLink(topic)] }),
+    heading(topic, { parent: ["tables", "Tables"], text }),
     live(view, load, (one) => [
       noticeSlot("warn", one.cause),
       noticeSlot("warn", one.remark),
