@@ -64,7 +64,8 @@ final class RoundRows {
 
     /// The start of the first error, also of an incomplete row that was written.
     var firstError: String? {
-        self.firstFlushedError ?? self.changes.keys.sorted().compactMap { self.changes[$0]?.incomplete?.firstError }.first
+        self.firstFlushedError
+            ?? self.changes.keys.sorted().compactMap { self.changes[$0]?.incomplete?.firstError }.first
     }
 
     static func start(ofError bytes: UnsafeRawBufferPointer) -> String {
