@@ -32,7 +32,7 @@ package struct SilentTopicCheck: Sendable {
                 continue
             }
             var trail = earlier[topic] ?? Trail(end: end, since: now)
-            // A deleted topic ends at 0, which is no sign of a producer.
+            // A deleted topic ends at 0, which is not a sign of a producer.
             if end != trail.end, end != 0 { trail = Trail(end: end, since: now, hasMoved: true) }
             trail.end = end
             self.trails[topic] = trail
