@@ -13,7 +13,7 @@ CONSOLE = ROOT / "Sources/Service/API/Console"
 SITE = CONSOLE / "Site"
 EMBEDDING = ROOT / "Sources/CLibraries/CConsole/CConsole.c"
 DENO = ROOT / ".local/venv/bin/deno"
-SIZE_MAX = 401_000
+SIZE_MAX = 402_000
 
 HEAD = """\
 // Written by `scripts/console.py --embed`. Do not edit.
