@@ -34,6 +34,7 @@ PAGES = [
     ("topic", {"name": "orders"}, "order-119"),
     ("topic", {"name": "orders", "tab": "partitions"}, "End offset"),
     ("topic", {"name": "orders", "tab": "groups"}, "billing"),
+    ("topic", {"name": "orders", "tab": "connectors"}, "No connector has used this topic"),
     ("topic", {"name": "orders", "tab": "schemas"}, "No schemas yet"),
     ("topic", {"name": "orders", "tab": "configs"}, "retention.ms"),
     ("groups", {}, "billing"),
@@ -582,6 +583,10 @@ def test_alerts_throughput_and_reports(site, console):
     console.sees("Stalled for 2 min", "Tells no one")
     assert [(rule["threshold"], rule["for_seconds"]) for rule in site.api("GET", "alerts/rules")["data"]] == [("120", 0)]
     assert site.api("DELETE", "alerts/rules", name="stuck") is None
+    console.click("Add rule")
+    console.complete("Added", warns="tell no one", name="quiet", topic="orders", measure="silent", silent="2min")
+    console.sees("No records for 2 min")
+    assert site.api("DELETE", "alerts/rules", name="quiet") is None
 
     console.open("throughput")
     console.click("Set throughput")

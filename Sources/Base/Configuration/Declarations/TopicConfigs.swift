@@ -39,6 +39,10 @@ enum TopicConfigs {
             "apus.table", .string, "off", valid: .oneOf(["off", "append", "upsert", "debezium"]),
             "Keeps an Iceberg table with a row for each record (append) or key (upsert, debezium); off freezes it."),
         TopicConfig(
+            "apus.table.history.ms", .long, "-2", valid: .atLeast(-2),
+            "How long the table keeps a replaced snapshot, in at most 8 MiB of metadata; -1 means forever, and -2 uses "
+                + "apus.table.delete.delay.ms."),
+        TopicConfig(
             "apus.table.hold.ms", .long, "604800000", valid: .atLeast(-1),
             "How long retention and compaction wait for a record to reach the table; -1 means forever."),
         TopicConfig(
@@ -49,7 +53,7 @@ enum TopicConfigs {
             "The partitioning of an append table: columns and Iceberg's transforms, separated by commas, or none."),
         TopicConfig(
             "apus.table.placeholder", .string, "__debezium_unavailable_value", importance: .low,
-            "Debezium's unavailable.value.placeholder. A table with upserts stores null and an error in its place."),
+            "Debezium's unavailable.value.placeholder. A table with upserts keeps the former value in its place."),
         TopicConfig(
             "apus.table.retention.ms", .long, "-1", valid: .atLeast(-1),
             "How long an append table keeps rows; -1 means forever. Only whole files are dropped."),

@@ -23,10 +23,12 @@ package struct TableMetadata: Hashable, Sendable {
     private static let specCountMax = 100
 
     /// Creates a table without partitions and snapshots.
-    package init(id: KafkaUUID, location: TableLocation, fields: [ColumnField], timestampMs: Int64) {
+    package init(
+        id: KafkaUUID, location: TableLocation, fields: [ColumnField], timestampMs: Int64, schemaID: Int32 = 0
+    ) {
         self.id = id
         self.location = location
-        self.schemas = [TableSchema(id: 0, fields: fields)]
+        self.schemas = [TableSchema(id: schemaID, fields: fields)]
         self.specs = [.unpartitioned]
         self.updatedMs = max(0, timestampMs)
         self.lastColumnID = self.schema.types.keys.max() ?? 0
@@ -101,12 +103,13 @@ package struct TableMetadata: Hashable, Sendable {
     ///
     /// - Parameter bytesMax: for `encoded`.
     package mutating func expire(keeping count: Int, bytesMax: Int = .max) {
+        self.snapshots = Array(self.snapshots.suffix(max(count, 1)))
         var size = bytesMax == .max ? 0 : self.encoded.count
         while true {
             let used = Set(self.snapshots.map(\.schemaID) + [self.schema.id])
             for schema in self.schemas where !used.contains(schema.id) { size -= schema.json.text.utf8.count + 1 }
             self.schemas.removeAll { !used.contains($0.id) }
-            guard self.snapshots.count > 1, self.snapshots.count > count || size > bytesMax else { return }
+            guard self.snapshots.count > 1, size > bytesMax else { return }
             let snapshot = self.snapshots.removeFirst()
             for json in [snapshot.json(in: self.location), snapshot.logEntry] { size -= json.text.utf8.count + 1 }
         }

@@ -81,8 +81,8 @@ struct TableLoader: Sendable {
         guard let key = self.candidates.popLast() else {
             let fault = self.firstFault ?? "its metadata files are missing"
             return .failed(
-                cause: "the table cannot be read from the store: \(fault); restore the files, or delete the table's "
-                    + "folder to build it again from the topic")
+                cause: "the table cannot be read from the store: \(fault); restore the files, or run "
+                    + "'apus tables rebuild'")
         }
         self.phase = .metadata(key)
         return .perform(.get(key))
@@ -119,7 +119,7 @@ struct TableLoader: Sendable {
             }
             return self.proceed(content, with: manifests[...])
         case .manifests(var content, let manifest, let rest):
-            let entries = try ManifestFile.entries(in: bytes)
+            let entries = try ManifestFile.entries(in: bytes).filter { $0.status != .deleted }
             if self.trusted == nil, let absent = entries.first(where: { !self.usable.contains($0.file.key) }) {
                 return self.reject(manifest.key, "\(absent.file.key) is missing")
             }

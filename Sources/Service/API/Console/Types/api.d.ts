@@ -63,6 +63,7 @@ declare namespace API {
     "subjects/{subject}/versions/{version}/outline": SchemaOutline;
     "tables": TablePage;
     "tables/{topic}": Table;
+    "tables/{topic}/rows": TableSample;
     "throughput": Throughput;
     "tokens": TokenList;
     "topics": TopicPage;
@@ -166,14 +167,14 @@ declare namespace API {
     group: string | null;
     group_prefix: string | null;
     topic: string | null;
-    measure: "records" | "bytes" | "seconds" | "stalled" | "expiring";
+    measure: "records" | "bytes" | "seconds" | "stalled" | "expiring" | "silent";
     threshold: Int64 | null;
     for_seconds: number;
     severity: "warning" | "critical";
     receivers: string[];
     /** Whether it notifies the default receivers. */
     default_receivers: boolean;
-    /** The number of groups for which it fires. */
+    /** The number of groups or topics for which it fires. */
     firing: number;
   }
 
@@ -478,6 +479,9 @@ declare namespace API {
     source_offset: Int64;
     delivery_count: number | null;
     cause: string;
+    /** Of the job, cut at 1 KiB. */
+    key: RecordBytes | null;
+    value: RecordBytes | null;
     /** Whether the letter contains the job. */
     has_copy: boolean;
     /** A redrive has begun to send it, and has not finished. */
@@ -489,6 +493,8 @@ declare namespace API {
     topic: string | null;
     /** By partition and offset. */
     data: DeadLetter[];
+    /** The jobs that could not be read. They have no key or value, and match no search. */
+    unread: number;
     cursor: string | null;
   }
 
@@ -593,7 +599,7 @@ declare namespace API {
     group: string | null;
     /** Its problem has ended, and it is resolved if that lasts. */
     recovering: boolean;
-    /** It is from a rule or connector of another account, which is not an operator. */
+    /** It is from a rule of another account, which is not an operator. */
     foreign: boolean;
   }
 
@@ -1729,7 +1735,7 @@ declare namespace API {
     name: string;
     mode: "off" | "append" | "upsert" | "debezium";
     /** It is behind if its lag exceeds twice apus.table.lag.ms. */
-    state: "starting" | "current" | "behind" | "waiting" | "off";
+    state: "starting" | "current" | "behind" | "waiting" | "rebuilding" | "off";
     /** Why the table waits. */
     cause: string | null;
     /** A part of its config that has no effect, or why its rows may be wrong. */
@@ -1749,6 +1755,15 @@ declare namespace API {
     skipped_records: Int64;
     /** Lost offsets of the topic that the table cannot undo. */
     diverged_records: Int64;
+    /** Rows with _kafka_error. Replaced ones may count until a merge. */
+    error_rows: Int64;
+    /** Null without such rows, or without Read on the topic. */
+    first_error: string | null;
+  }
+
+  interface TableColumn {
+    name: string;
+    type: string;
   }
 
   interface TablePage {
@@ -1757,6 +1772,12 @@ declare namespace API {
     total: number;
     offset: number;
     limit: number;
+  }
+
+  interface TableSample {
+    columns: TableColumn[];
+    /** Up to ten, with the start of each column's value. */
+    rows: ((string | null)[])[];
   }
 
   interface Throughput {
