@@ -167,6 +167,7 @@ static void apus_become(
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGPIPE, SIG_DFL);
+    signal(SIGXFSZ, SIG_DFL);
     setsid();
     int input = open("/dev/null", O_RDONLY);
     int output = open(log, O_WRONLY | O_CREAT | O_APPEND, 0644);

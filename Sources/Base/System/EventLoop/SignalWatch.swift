@@ -11,9 +11,11 @@ package enum ProcessSignal: Int32, CaseIterable, Sendable {
     case hangUp = 1
 
     /// Disables the default action of the signals in this thread and in threads that it starts. Call it first in
-    /// `main`, before creating loops or pools. SIGPIPE is ignored from then on.
+    /// `main`, before creating loops or pools. SIGPIPE and SIGXFSZ are ignored from then on, so a write to a closed pipe or
+    /// beyond the limit for the size of files fails with its cause.
     package static func takeOver() throws(SystemError) {
         apus_signal_ignore(SIGPIPE)
+        apus_signal_ignore(SIGXFSZ)
         let numbers = Self.allCases.map(\.rawValue)
         _ = try SystemError.check(apus_signal_block(numbers, Int32(numbers.count)), "pthread_sigmask")
     }

@@ -213,8 +213,6 @@ package final class NodeServer: Sendable {
     }
 
     private func watchSignals(endsAtHangUp: Bool) throws(StartError) {
-        // A write beyond the limit for the size of files then fails with its cause, instead of ending the process.
-        signal(SIGXFSZ, SIG_IGN)
         let control = self.controlLoops.loops[0]
         let done = ThreadSignal()
         let failure = Mutex<SystemError?>(nil)
