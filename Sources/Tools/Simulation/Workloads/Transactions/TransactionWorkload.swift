@@ -25,12 +25,18 @@ final class TransactionTable {
             || self.topic.partitions.contains { lost.concern(producers: producers, in: $0) }
     }
 
-    /// Whether the coordinator of a transactional id has had an unclean election. The former one may then go on alone.
-    func hadUncleanElection(of id: String) -> Bool {
+    /// Whether the coordinators of a transactional id may disagree on its epoch, because its state is lost, or because a
+    /// former coordinator may go on alone after an unclean election.
+    ///
+    /// The return of the last leader after a crash of all replicas leaves no such coordinator. An earlier one still needs the
+    /// consent of its successor, as after a clean election.
+    func excusesFatalError(of id: String) -> Bool {
+        if self.hasLostState(of: id) { return true }
         let image = self.context.watch.memory.metadata
         guard let log = image.topic(named: InternalTopic.transactions), !log.partitions.isEmpty else { return false }
         let index = CoordinatorKey.partition(of: id, count: log.partitions.count)
-        return image.lossReports.lastElection(of: TopicIDPartition(topicID: log.id, partition: index)) != .unknown
+        let reports = image.lossReports.reports(of: TopicIDPartition(topicID: log.id, partition: index))
+        return reports.contains { $0.trigger != .lastLeader || $0.isAlarming }
     }
 
     /// Updates the ledger with what a consumer has read, and reports a violation if it is wrong.
@@ -139,7 +145,7 @@ package final class TransactionWorkload: Workload {
     package var blindSpots: Set<Invariant> {
         var spots: Set<Invariant> = []
         if !self.isJudged || self.intactGroups.count < self.clients.count { spots.insert(.atomicTransactions) }
-        if self.clients.contains(where: { self.table.hadUncleanElection(of: $0.id) }) {
+        if self.clients.contains(where: { self.table.excusesFatalError(of: $0.id) }) {
             spots.insert(.noFalseFatalError)
         }
         return spots

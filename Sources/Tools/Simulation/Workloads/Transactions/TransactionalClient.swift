@@ -189,8 +189,7 @@ final class TransactionalClient: @unchecked Sendable {
             isFinal: { !$0.transactionStates.contains { Self.isTransient($0.errorCode) } }
         ) { response in
             if let state = response?.transactionStates.first, (state.producerId, state.producerEpoch) == self.producer,
-                state.errorCode == .noError, !self.table.hadUncleanElection(of: self.id),
-                !self.table.hasLostState(of: self.id)
+                state.errorCode == .noError, !self.table.excusesFatalError(of: self.id)
             {
                 let detail = "\(self.id) got \(error), but is \(state.transactionState) in epoch \(state.producerEpoch)"
                 self.table.context.watch.report(Violation(.noFalseFatalError, detail))
