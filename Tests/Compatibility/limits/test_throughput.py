@@ -65,8 +65,10 @@ def test_the_ledger_equals_the_stored_batches_across_changes_of_the_leader(meter
 
     new_topic(metered, "007")
     producer = Producer({"bootstrap.servers": metered.plain, "enable.idempotence": True, "batch.num.messages": 2})
-    for order in ("[1,0,2]", "[2,1,0]", "[0,1,2]"):
-        shell.run("reassign execute -f -", input=f'{{"partitions": [{{"topic": "007", "partition": 0, "replicas": {order}}}]}}')
+    for order in ("1,0,2", "2,1,0", "0,1,2"):
+        wait_until(lambda: metered.is_in_sync("007"), 20, "each replica can be elected")
+        # The internal topics of a new cluster may still be gaining replicas.
+        shell.run(f"reassign execute --additional --topic 007:0 --replicas {order}")
         for _ in range(40):
             producer.produce("007", bytes(1000), partition=0)
         shell.run("leaders elect --topic 007")

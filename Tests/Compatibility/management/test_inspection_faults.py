@@ -151,7 +151,9 @@ def test_a_leader_without_inspection_is_named_with_a_remedy_that_works(cluster, 
     def move(brokers):
         plan = cluster.folder / "plan.json"
         plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "__apus_management", "partition": 0, "replicas": brokers}]}))
-        subprocess.run([cluster.program, "reassign", "execute", "-f", plan, "--wait", "-b", cluster.plain], check=True, capture_output=True)
+        # The internal topics of a new cluster may still be gaining replicas.
+        subprocess.run([cluster.program, "reassign", "execute", "--additional", "-f", plan, "--wait", "-b", cluster.plain],
+                       check=True, capture_output=True)
 
     assert cluster.leave(2) == 0
     with open(cluster.folder / "2" / "server.properties", "a") as config:

@@ -152,7 +152,8 @@ def test_a_removed_replica_keeps_the_log_that_a_report_waits_for(own_cluster: Cl
     own_cluster.kill(1)
     own_cluster.start(2)
     wait_until(lambda: shell.partitions("orders", "leader") == [2], 30, "broker 2 leads", pause=0.3)
-    shell.run("reassign execute --topic orders:0 --replicas 2,0")
+    # The internal topics of a new cluster may still be gaining replicas.
+    shell.run("reassign execute --additional --topic orders:0 --replicas 2,0")
     wait_until(lambda: shell.partitions("orders", "replicas") == [[2, 0]], 30, "the replica has moved", pause=0.3)
     own_cluster.start(1)
     wait_until(lambda: list(data.glob("orders-0.*-stray")), 30, "the directory is renamed")
