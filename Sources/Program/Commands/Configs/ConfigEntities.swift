@@ -43,15 +43,15 @@ struct ConfigEntities: Sendable {
             throw parsed.misuse("--entity-default needs --entity-type brokers")
         }
         if parsed.has("--broker-defaults") || parsed.has("--entity-default") { self.owners.append(.allBrokers) }
-        var seen: Set<SettingOwner> = []
         for kind in Kind.allCases {
             for name in parsed.values(kind.option) + (kind == type ? names : []) {
                 guard let owner = Self.owner(kind, name) else {
                     throw parsed.misuse("'\(name)' is not a broker id; 'apus cluster status' shows the ids")
                 }
-                if seen.insert(owner).inserted { self.owners.append(owner) }
+                self.owners.append(owner)
             }
         }
+        self.owners = self.owners.withoutRepetitions
         if mayBeWhole, names.isEmpty, !parsed.has("--entity-default") { self.whole = type }
         guard !self.owners.isEmpty || self.whole != nil else {
             throw parsed.misuse(

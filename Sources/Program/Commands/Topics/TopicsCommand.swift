@@ -223,8 +223,7 @@ enum TopicsCommand {
         let selection = try TopicSelection("--topic", parsed)
         let batches = try ClientSession.administer(parsed) { admin in
             let matched = selection.hasPatterns ? try await selection.topics(admin).filter { !$0.isInternal } : []
-            var seen: Set<String> = []
-            let names = (selection.names + matched.map(\.name)).filter { seen.insert($0).inserted }
+            let names = (selection.names + matched.map(\.name)).withoutRepetitions
             guard !names.isEmpty || isLenient else {
                 throw CommandFailure("no topic matches --topic; 'apus topics list' shows the topics")
             }

@@ -122,9 +122,7 @@ extension QuorumStanding {
 extension QuorumLineage {
     /// Where the controllers of other quorums may listen.
     func addresses(with configuration: BrokerConfiguration) -> [HostPort] {
-        var seen: Set<HostPort> = []
-        return (self.formerControllers.compactMap { HostPort($0) } + configuration.quorum.bootstrapServers)
-            .filter { seen.insert($0).inserted }
+        (self.formerControllers.compactMap { HostPort($0) } + configuration.quorum.bootstrapServers).withoutRepetitions
     }
 
     /// Asks the former controllers and the bootstrap servers with the credentials of a stopped node, and changes nothing.

@@ -1,5 +1,3 @@
-import Core
-
 extension Sequence where Element: Hashable {
     /// The elements without duplicates, in the order of their first appearance. A request that names a group a thousand
     /// times thus gets one result for it, which limits the size of the response.
