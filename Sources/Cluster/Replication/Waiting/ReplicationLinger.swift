@@ -55,7 +55,7 @@ package struct ReplicationLinger: Sendable {
     /// Records that may linger were appended, and `fetches` wait for them.
     package mutating func appended(waking fetches: [FetchWaiterID], now: Instant) -> OnAppend {
         precondition(!fetches.isEmpty, "no fetch waits for the records")
-        guard self.fetches.isEmpty else {
+        guard !self.isLingering else {
             self.fetches += fetches
             return .wait
         }

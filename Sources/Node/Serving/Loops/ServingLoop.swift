@@ -64,7 +64,7 @@ package final class ServingLoop: Sendable {
     static func index(ofWaiter number: UInt64) -> Int { Int(number >> self.numberBits) }
 
     /// Wakes up those of the delayed requests that wait on this loop. They run soon, but not within this call. Thread-safe.
-    func deliver(fetches: [FetchWaiterID], produces: SmallArray<ProduceCompletion>) {
+    func deliver(fetches: some Sequence<FetchWaiterID> & Sendable, produces: SmallArray<ProduceCompletion>) {
         let mustSchedule = self.inbox.withLock { inbox in
             for fetch in fetches where Self.index(ofWaiter: fetch.rawValue) == self.index {
                 inbox.fetches.append(fetch)
@@ -79,7 +79,7 @@ package final class ServingLoop: Sendable {
     }
 
     /// The same for one fetch.
-    package func wake(_ fetch: FetchWaiterID) { self.deliver(fetches: [fetch], produces: []) }
+    package func wake(_ fetch: FetchWaiterID) { self.deliver(fetches: CollectionOfOne(fetch), produces: []) }
 
     fileprivate func releaseFollowers() {
         let fetches = self.confined.fetches
