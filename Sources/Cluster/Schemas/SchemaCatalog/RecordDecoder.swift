@@ -93,7 +93,7 @@ package final class RecordDecoder: Sendable {
     /// Refuses a Protobuf record whose indexes may mean another message.
     func entry(for frame: SchemaFrame) throws(SchemaError) -> Entry {
         let entry = try self.lookUp(frame)
-        if case .protobuf(let file) = entry.schema,
+        if frame.mayNameNestedMessage, case .protobuf(let file) = entry.schema,
             case .success(let content) = Result(catching: { try frame.content(.protobuf) }),
             let cause = file.ambiguity(of: content.message)
         {

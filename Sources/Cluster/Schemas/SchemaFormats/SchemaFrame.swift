@@ -66,6 +66,9 @@ package struct SchemaFrame: Sendable {
         return copy
     }
 
+    /// False if a Protobuf path has at most one index. Its length comes first, and 2 is the zigzag varint of one.
+    var mayNameNestedMessage: Bool { self.afterName.withUnsafeBytes { ($0.first ?? 0) > 2 } }
+
     /// The message and the payload, if the schema has this format.
     package func content(_ format: SchemaFormat) throws(SchemaError) -> (message: MessagePath, payload: ByteSlice) {
         guard format == .protobuf else { return (.first, self.bare ?? self.afterName) }

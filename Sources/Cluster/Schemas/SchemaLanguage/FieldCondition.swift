@@ -47,6 +47,11 @@ package struct FieldCondition: Sendable {
     /// Like `holds`, but runs all tests, so that an error does not depend on their order.
     package func holdsAfterAllTests(_ isFulfilled: (FieldTest) throws(SchemaError) -> Bool) throws(SchemaError) -> Bool
     {
+        if self.tests.count == 1 {
+            // The usual condition needs no array for each record.
+            let result = try isFulfilled(self.tests[0])
+            return self.root.holds { _ in result }
+        }
         var results: [Bool] = []
         for (index, test) in self.tests.enumerated() {
             guard self.mayRunTest(at: index) else { return false }

@@ -83,6 +83,8 @@ package struct FieldTest: Sendable {
         return self.path.isEmpty
     }
 
+    var comparesWithNumber: Bool { if case .number = self.literal { true } else { false } }
+
     // MARK: - Testing
 
     /// Whether a value at the path fulfils the condition.

@@ -54,6 +54,26 @@ import Wire
         #expect(try schema.holds(try FieldCondition(condition), in: ByteSlice(payload), as: .first) == holds)
     }
 
+    @Test(
+        "The last value of a field or a oneof counts, among other fields",
+        arguments: [
+            ("id == 2", true), ("id == 1", false), ("not id == 1", true), ("account == 7", false),
+            ("deltas == -1", true), (#"deltas == "-1""#, true), (#"deltas contains "-""#, true), ("id.a == 2", false),
+            ("state == 2", false), ("paid == 1", false), ("missing != 1", false),
+        ])
+    func lastValues(condition: String, holds: Bool) throws {
+        let payload = ByteSlice(hex("08 01 30 07 20 01 3a 01 61 40 02 28 01 08 02"))
+        #expect(try Self.order.get().holds(try FieldCondition(condition), in: payload, as: .first) == holds)
+    }
+
+    @Test("A search unpacks another field only in a match")
+    func otherPackedField() throws {
+        let schema = try Self.order.get()
+        let payload = ByteSlice(hex("08 01 22 01 80"))
+        #expect(try !schema.holds(FieldCondition("id == 2"), in: payload, as: .first))
+        #expect(failure { try schema.holds(FieldCondition("id == 1"), in: payload, as: .first) }?.code == .invalidData)
+    }
+
     @Test("A search reports damage outside the field that it compares")
     func damagedRecord() throws {
         let condition = try FieldCondition("id == 1")

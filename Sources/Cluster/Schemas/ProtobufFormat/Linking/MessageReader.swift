@@ -96,8 +96,14 @@ final class MessageReader: @unchecked Sendable {
 
     /// Reads one level of a message.
     ///
-    /// - Parameter parts: the occurrences of the message, which are merged.
-    func slots(of parts: Range<Int>, as type: MessageType, _ budget: inout Budget) throws(SchemaError) -> Slots {
+    /// - Parameters:
+    ///   - parts: the occurrences of the message, which are merged.
+    ///   - wanted: the only field whose values the caller needs. The others may be missing.
+    func slots(of parts: Range<Int>, as type: MessageType, wanted: LinkedField? = nil, _ budget: inout Budget)
+        throws(SchemaError) -> Slots
+    {
+        // Another field of its oneof could replace the wanted one.
+        let onlyNumber: Int? = wanted?.encoding.isInOneof == false ? wanted?.number : nil
         let start = self.values.count
         var lastNumber = 0
         var isSorted = true
@@ -106,6 +112,7 @@ final class MessageReader: @unchecked Sendable {
             var scanner = ProtobufScanner(self.values[part].content)
             while let value = try Self.next(&scanner) {
                 try budget.spend()
+                if let onlyNumber, value.number != onlyNumber { continue }
                 let encoding = type[number: value.number]?.encoding ?? self.pool.field(value.number, of: type)?.encoding
                 guard let encoding, try encoding.add(value, to: &self.values, &budget) else {
                     self.unknownFieldCount += 1

@@ -19,6 +19,8 @@ enum ScalarType: Int, CaseIterable, Sendable {
 
     var isMapKey: Bool { self != .double && self != .float && self != .bytes }
 
+    var isInteger: Bool { self.isMapKey && self != .bool && self != .string }
+
     var wireType: ProtobufFieldView.WireType {
         switch self {
         case .int32, .int64, .uint32, .uint64, .sint32, .sint64, .bool: .varint

@@ -29,13 +29,12 @@ struct RecordSearch {
         guard self.depth < SchemaLimits.depthMax else { return false }
         self.depth += 1
         defer { self.depth -= 1 }
-        let slots = try self.reader.slots(of: parts, as: type, &self.budget)
+        let field = type.wellKnown == nil ? path.first.flatMap { self.reader.pool.field(named: $0, of: type) } : nil
+        let slots = try self.reader.slots(of: parts, as: type, wanted: field, &self.budget)
         if type.wellKnown == .any { return try self.any(slots, as: type, at: path) }
         if type.wellKnown != nil { return try self.whole(parts, as: type, at: path) }
-        if let name = path.first {
-            guard let field = self.reader.pool.field(named: name, of: type) else { return false }
-            return try self.field(slots.values(of: field), of: field, at: path.dropFirst())
-        }
+        if let field { return try self.field(slots.values(of: field), of: field, at: path.dropFirst()) }
+        guard path.isEmpty else { return false }
         guard let logical = LogicalMessage(slots, as: type) else { return self.test.acceptsObject }
         if let isFulfilled = logical.numberFulfils(self.test) { return isFulfilled }
         return try self.whole(parts, as: type, at: path)
@@ -86,6 +85,9 @@ struct RecordSearch {
         if field.kind.scalar == nil {
             return try self.message(values, as: try self.reader.pool.message(of: field), at: path)
         }
+        if path.isEmpty, case .scalar(let scalar) = field.kind, scalar.isInteger, self.test.comparesWithNumber {
+            return self.test.accepts(.integer(scalar.integer(of: self.reader.last(of: values))))
+        }
         self.reader.compared.reset()
         try self.decoder.element(values, of: field, &self.reader.compared)
         return try self.compare(at: path)
@@ -103,16 +105,12 @@ struct RecordSearch {
         self.outputSize += json.count
         try MessageDecoder.checkOutput(size: self.outputSize)
         let isFulfilled = json.withUnsafeBytes { bytes -> Bool? in
-            guard path.isEmpty, let value = Self.plainValue(of: bytes) else { return nil }
-            return self.test.accepts(value)
+            // A string without escapes needs no parser.
+            guard path.isEmpty, bytes.first == UInt8(ascii: "\"") else { return nil }
+            let end = bytes.plainText(from: 1).end
+            guard end == bytes.count - 1 else { return nil }
+            return self.test.accepts(.text(UnsafeRawBufferPointer(rebasing: bytes[1..<end])))
         }
         return isFulfilled ?? self.test.holds(inJSON: json, at: Array(path))
-    }
-
-    /// Reads a short natural number or a string without escapes, which need no parser. Nil for any other JSON.
-    private static func plainValue(of json: UnsafeRawBufferPointer) -> FieldTest.Scalar? {
-        guard json.first == UInt8(ascii: "\"") else { return Int(digits: json).map { .integer(Int128($0)) } }
-        let end = json.plainText(from: 1).end
-        return end == json.count - 1 ? .text(UnsafeRawBufferPointer(rebasing: json[1..<end])) : nil
     }
 }
