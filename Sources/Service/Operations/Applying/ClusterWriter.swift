@@ -81,7 +81,10 @@ struct ClusterWriter {
 
     mutating func perform(_ steps: [ApplyStep]) async throws {
         guard let step = steps.first else { return }
-        precondition(steps.count == 1 || step.key.kind == .topic || step.key.kind == .acl)
+        guard steps.count == 1 || step.key.kind == .topic || step.key.kind == .acl else {
+            for step in steps { try await self.perform([step]) }
+            return
+        }
         do {
             switch step.key.kind {
             case .topic: try await self.changeTopics(steps, validateOnly: false)
