@@ -31,7 +31,7 @@ package struct CachedTail: Sendable {
     /// The longest lifetime of the readers since the last append.
     private var notedLifetime: Int64 = 0
     private var readUntil = Timestamp.none
-    /// The highest fetch offset of any consumer.
+    /// The highest offset of `isReadAgain`.
     private var furthestRead = Offset.unknown
     private var older: Mark?
     private var newer: Mark?
@@ -40,7 +40,7 @@ package struct CachedTail: Sendable {
 
     package mutating func note(_ reader: Reader) { self.notedLifetime = max(self.notedLifetime, reader.rawValue) }
 
-    /// Notes a consumer's fetch, and returns whether a consumer has been further.
+    /// Notes a consumer's read of records that are not fresh, and returns whether such a read has been further.
     package mutating func isReadAgain(from offset: Offset) -> Bool {
         self.furthestRead = max(self.furthestRead, offset)
         return offset < self.furthestRead

@@ -154,6 +154,7 @@ package final class LogWriter: Sendable {
     }
 
     private func journalCommitted(for turns: [Queue.Turn], since began: Instant) {
+        guard turns.reduce(0, { $0 + $1.byteCount }) <= WritePacer.roundBytesMax else { return }
         let now = self.clock.monotonic
         let hasLightWriter = turns.contains { $0.byteCount > 0 && !$0.log.isInternal }
         self.state.withLock { $0.queue.journalCommitted(in: now - began, hasLightWriter: hasLightWriter, now: now) }

@@ -14,7 +14,7 @@ package struct FetchReply: Sendable {
     private var position: LogPosition?
     /// Nil unless the records may be in a file.
     fileprivate var check: RecordCheck?
-    /// Whether a consumer has been further in the log. Records with several readers belong in the page cache.
+    /// Whether a consumer has read further in the log's files. Records with several readers belong in the page cache.
     fileprivate var isReadAgain = false
     /// Whether the error stands for damage that is about to be repaired.
     package private(set) var awaitsRepair = false
@@ -234,7 +234,7 @@ extension Partition {
                 lastStableOffset: state.lastStableOffset)
             let (offset, listsAborted) = (localOffset ?? fetch.fetchOffset, fetch.isolation == .lastStable)
             var reply = state.reply(to: decision, of: self, from: offset, budget: budget, listsAborted: listsAborted)
-            if reply.error == .noError { reply.isReadAgain = state.cache.isReadAgain(from: offset) }
+            if reply.check?.isFresh == false { reply.isReadAgain = state.cache.isReadAgain(from: offset) }
             if reply.error == .offsetMovedToTieredStorage {
                 reply.cold = state.coldRead(from: offset, to: reply.endOffset, listsAborted: listsAborted)
                 reply.error = .kafkaStorageError

@@ -12,6 +12,8 @@ struct WritePacer: Sendable {
     static let limitMin = 512 << 10
     /// Twice what producers may queue for a disk.
     static let limitMax = 32 << 20
+    /// A larger round of the journal takes long without any queue, and its writers are not light.
+    static let roundBytesMax = 256 << 10
     /// How long after its commit a light writer is expected to write again.
     static let holdTime = Interval.milliseconds(500)
     /// A commit is slow if it takes longer than both this time and `slowFactor` commits on the idle disk.
@@ -25,12 +27,12 @@ struct WritePacer: Sendable {
     private var pacedUntil: Instant?
     /// The moving average of the commits, in nanoseconds.
     private var average: Int64?
-    /// The lowest `average` so far. A single commit can be too short, if another thread has done its work.
+    /// The lowest `average`, which rises only slowly. A single commit can be too short, if another thread has done its work.
     private var idleTime = Int64.max
 
     var isPaced: Bool { self.pacedUntil != nil }
 
-    /// The most bytes that one call may give to the disk.
+    /// The size at which the disk gets no further write.
     var bytesMax: Int { self.isPaced ? self.limit : .max }
 
     /// Whether another write may begin. One always may, whatever its size.
@@ -51,6 +53,8 @@ struct WritePacer: Sendable {
         self.average = average
         self.idleTime = min(self.idleTime, average)
         let isSlow = time > Self.slowMin && time.nanoseconds > Self.slowFactor * self.idleTime
+        // What stays slow at the lowest limit is the disk itself.
+        if isSlow, self.limit == Self.limitMin { self.idleTime += 1 + self.idleTime / 1024 }
         self.limit = isSlow ? max(self.limit / 2, Self.limitMin) : min(self.limit + self.limit / 4, Self.limitMax)
         if hasLightWriter { self.pacedUntil = now + Self.holdTime }
     }

@@ -23,7 +23,7 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     struct Turn: Sendable {
         let log: Log
         fileprivate(set) var byteCount = 0
-        /// The most bytes that the worker may write with one call.
+        /// The size at which a system call of the worker takes no further batch.
         fileprivate(set) var callBytesMax = Int.max
         fileprivate var lane = WriteLane.shared
         fileprivate(set) var waiters = SmallArray<Waiter>()

@@ -34,6 +34,13 @@ struct WritePacerTests {
         #expect(self.commit(milliseconds: [20, 0, 20, 20]) == [640, 800, 1000, 1250])
     }
 
+    @Test("A disk that has become slower for good gets its limit back")
+    mutating func slowerDisk() {
+        let limits = self.commit(milliseconds: [1] + Array(repeating: 20, count: 2000))
+        #expect(limits[100] == 512)
+        #expect(limits.last == 32 << 10)
+    }
+
     @Test("Only a light writer begins the pacing, which ends when it has stopped")
     mutating func pacedTime() {
         self.pacer.began(byteCount: 8 << 20)
