@@ -9,7 +9,7 @@ import Wire
 
 /// Sends the statements that a `StatementQueue` asks for to the controller.
 package final class StatementSender: NodeComponent, @unchecked Sendable {
-    // Unchecked: mutable state is accessed on `loop` only.
+    // Unchecked: mutable state is accessed on `loop` only, or on the storage loop if documented.
 
     private let subject: StatementQueue.Subject
     private let replication: ReplicaServices
@@ -19,6 +19,8 @@ package final class StatementSender: NodeComponent, @unchecked Sendable {
     private var queue: StatementQueue
     private var timer: TimerID?
     private var isStopped = false
+    /// The controller's epoch in the last publication. Accessed on the storage loop.
+    private var metadataEpoch = LeaderEpoch.unknown
 
     /// A second attempt fits into the time for which the controller waits.
     private static let timeout = Interval.seconds(2)
@@ -38,6 +40,9 @@ package final class StatementSender: NodeComponent, @unchecked Sendable {
     package func leaderChanged(to leader: NodeID) { self.update { $0.controllerChanged(to: leader) } }
 
     package func replicasUpdated(_ publication: MetadataPublication) {
+        // A no-op record matters only if it begins an epoch, because a new controller needs all statements again.
+        guard !publication.delta.isEmpty || publication.image.lastEpoch != self.metadataEpoch else { return }
+        self.metadataEpoch = publication.image.lastEpoch
         self.update { $0.metadataChanged(publication) }
     }
 

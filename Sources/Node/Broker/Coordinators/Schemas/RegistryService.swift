@@ -208,7 +208,7 @@ package final class RegistryService: NodeComponent {
     }
 
     package func replicasUpdated(_ publication: MetadataPublication) {
-        if self.isEnabled { self.follower.follow(publication.image.registryLeader) }
+        if self.isEnabled, !publication.delta.isEmpty { self.follower.follow(publication.image.registryLeader) }
     }
 
     /// It exists before the first schema does, so that each backup of the metadata that matters has it.

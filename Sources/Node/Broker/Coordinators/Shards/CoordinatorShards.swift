@@ -99,6 +99,8 @@ package final class CoordinatorShards<Machine: CoordinatorMachine>: LeadershipOb
             defer { latest = publication }
             return latest
         }
+        // The no-op records of an idle cluster must not wake every loop and visit every shard.
+        guard !publication.delta.isEmpty else { return }
         if let previous { self.warnIfGrown(from: previous.image, to: publication.image) }
         let noteMetadata = self.noteMetadata
         self.updateAll { noteMetadata(&$0, publication) }
