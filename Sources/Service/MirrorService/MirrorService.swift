@@ -82,7 +82,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     }
 
     package func replicasUpdated(_ publication: MetadataPublication) {
-        guard
+        guard !publication.delta.isEmpty,
             publication.image.hasMirrorLinks
                 || publication.delta.changedConfigurations.contains(MirrorLink.resource)
         else { return }

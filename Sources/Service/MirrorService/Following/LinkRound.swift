@@ -172,14 +172,14 @@ struct LinkRound {
                 ))
             return nil
         }
+        // Most topics have the configs of the one before them. Only omissions name their topic.
+        var previous: (settings: [DescribedSetting], copy: ConfigCopy)?
         for outcome in outcomes {
             let name = outcome.subject.resourceName
             switch outcome.result {
             case .success(let settings):
-                let values = Dictionary(settings.compactMap { one in one.value.map { (one.name, $0) } }) { $1 }
-                let copy = ConfigCopy(
-                    of: name, values: values, own: Set(settings.filter(\.isOwn).map(\.name)),
-                    safeguards: FollowedConfigs.safeguards(of: self.link))
+                let copy = (previous?.settings == settings ? previous?.copy : nil) ?? self.copy(of: settings, in: name)
+                if copy.omissions.isEmpty { previous = (settings, copy) }
                 copies[name] = copy
                 self.memory.omittedConfigs[name] = copy.omissions.isEmpty ? nil : copy.omissions
             case .failure(let error):
@@ -189,6 +189,13 @@ struct LinkRound {
             }
         }
         return copies
+    }
+
+    private func copy(of settings: [DescribedSetting], in topic: String) -> ConfigCopy {
+        let values = Dictionary(settings.compactMap { one in one.value.map { (one.name, $0) } }) { $1 }
+        return ConfigCopy(
+            of: topic, values: values, own: Set(settings.filter(\.isOwn).map(\.name)),
+            safeguards: FollowedConfigs.safeguards(of: self.link))
     }
 
     /// Only topics that were here before their mirror inherit any of these configs. A new copy gets them all.
