@@ -165,12 +165,13 @@ extension FollowedTopic {
     {
         let stored = image.configuration(of: .topic(ours.name))
         self.init(source, configs: configs?.isApplied(in: stored) == false ? configs : nil)
-        // A new leader must know for how long tombstones may have passed the copy by.
-        let kept = max(stored["delete.retention.ms"].flatMap { Int64($0) } ?? 0, Currency.trustedMilliseconds)
-        if stored["cleanup.policy"]?.contains("compact") == true,
-            let since = ours.partitions.map({ $0?.safeSince ?? .none }).min(), since - ours.mirror.safeSince > kept / 4
+        // A new leader must know for how long tombstones may have passed the copy by. This runs for every topic in every
+        // round, and the comparison spares most of them the slow search.
+        if let policy = stored["cleanup.policy"], policy != "delete", policy.contains("compact"),
+            let since = ours.partitions.map({ $0?.safeSince ?? .none }).min()
         {
-            self.safeSince = since
+            let kept = max(stored["delete.retention.ms"].flatMap { Int64($0) } ?? 0, Currency.trustedMilliseconds)
+            if since - ours.mirror.safeSince > kept / 4 { self.safeSince = since }
         }
         let starts: [Offset] = ours.partitions.map { progress -> Offset in
             guard let progress, progress.highWatermark == 0 else { return Offset.unknown }
