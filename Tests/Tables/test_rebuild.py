@@ -32,6 +32,29 @@ def test_upserts_stop_when_compaction_has_removed_a_tombstone(small_lake):
     assert column(lake.check_bytes(topic, is_keyed=True), "_kafka_key") == [b"kept", b"other"]
 
 
+def test_upserts_stop_when_a_tombstone_was_deleted(small_lake):
+    lake, topic = small_lake, small_lake.topic(mode="upsert")
+    lake.write(topic, [{"key": b"deleted", "value": b"x"}])
+    rows = lake.rows(topic)
+    set_config(lake.admin, topic, apus_table="off")
+    lake.wait(topic, lambda: lake.status(topic).get("state") == "off", "the table is off")
+    lake.write(topic, [{"key": b"deleted", "value": None}, {"key": b"other", "value": b"x"}])
+    lake.broker.delete_records(topic, 0, 2)
+    set_config(lake.admin, topic, apus_table="upsert")
+    lake.wait(topic, lambda: "must be built again" in (lake.status(topic).get("cause") or ""), "the table stops")
+    assert lake.readers.rows(topic) == rows
+    rebuild(lake, topic, "--yes")
+    assert column(lake.rows(topic), "_kafka_key") == [b"other"]
+
+
+def test_a_rebuild_of_compacted_changes_needs_a_confirmation(small_lake):
+    lake, topic = small_lake, small_lake.topic(1, {"cleanup.policy": "compact"}, mode="debezium")
+    encode = lake.avro(topic, avro("Envelope", after=["null", "int"], op="string"))
+    lake.write(topic, [{"key": "1", "value": encode({"after": 1, "op": "c"})}])
+    lake.catch_up(topic)
+    assert "--yes" in lake.shell.error(f"tables rebuild -t {topic}")
+
+
 def test_errors_are_a_finding_until_a_rebuild_decodes_their_records(small_lake):
     lake, topic = small_lake, small_lake.topic()
     lake.register(topic, avro("Order", id="long"))

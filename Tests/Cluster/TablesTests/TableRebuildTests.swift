@@ -66,13 +66,12 @@ struct TableRebuildTests {
         try bench.expect([new], upTo: 10)
     }
 
-    @Test("a rebuild that finds records missing waits for a confirmation", arguments: [false, true])
-    func loss(isSkipped: Bool) throws {
+    @Test("a rebuild that finds records missing waits for a confirmation")
+    func loss() throws {
         let bench = try TableBench()
         func lacking() throws -> TableProposal {
             var proposal = try bench.proposal()
-            proposal.ranges[0].skippedCount = isSkipped ? 1 : 0
-            proposal.ranges[0].lacksOldRecords = !isSkipped
+            proposal.ranges[0].lacksRecords = true
             return proposal
         }
         let old = try bench.commit()

@@ -29,7 +29,9 @@ import Wire
         return LogChunk(bytes: bytes ?? ByteSlice.empty, aborted: AbortedRecords([]))
     }
 
-    private func round(_ changes: [String], bytesMax: Int = 1 << 20) throws -> (rows: RoundRows, output: OutputFiles) {
+    private func round(_ changes: [String], bytesMax: Int = 1 << 20, compactedEnd: Offset = 0) throws
+        -> (rows: RoundRows, output: OutputFiles)
+    {
         var columns = TableColumns()
         let nodes: [ColumnNode] = ["a", "b"].map {
             ColumnNode(name: $0, form: .primitive(.string), keys: [ColumnNode.Key($0)])
@@ -40,6 +42,8 @@ import Wire
             lookup: { _ in .bytes })
         var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(100), epochEnds: [:])
         log.stableEnd = 100
+        log.isKeyed = true
+        log.compactedEnd = compactedEnd
         let field = PartitionSpec.Field(
             sourceID: KafkaColumn.partition.rawValue, id: 1000, name: "part", transform: .identity)
         let output = OutputFiles(table: .zero, generation: 1, seed: UInt64(changes.count))
@@ -84,6 +88,15 @@ import Wire
         #expect(try self.completed(rows, from: files) == ["1eb", "2-f!", "3g-!"])
         #expect(rows.errorCount == 2)
         #expect(rows.firstError != nil)
+    }
+
+    @Test("a rebuild learns of a value that compaction may have removed", arguments: [0, 50] as [Int64], ["1ab", "2ab"])
+    func compacted(compactedEnd: Int64, first: String) throws {
+        let (rows, output) = try self.round([first, "1_c"], compactedEnd: Offset(compactedEnd))
+        _ = try self.completed(rows, from: output.take())
+        let proposal = rows.finished(TableProposal(generation: 1, ranges: rows.ranges))
+        let isLost: Bool = compactedEnd > 0 && first == "2ab"
+        #expect(proposal.ranges.map(\.lacksRecords) == [isLost])
     }
 
     @Test("a value comes from an earlier row group, and the round ends after one with omissions")

@@ -125,7 +125,7 @@ struct TableRouteTests {
                 POST tables/t/rebuild {} -> 204
                 until GET tables/t -> 200 rows=2; state=current
                 POST topics/t/delete-records {"before_offset":1} -> 200
-                POST tables/t/rebuild {} -> 409 message~loses those rows
+                POST tables/t/rebuild {} -> 409 message~loses those for good
                 GET tables/t -> 200 rows=2; state=current
                 POST tables/t/rebuild {"force":true} -> 204
                 until GET tables/t -> 200 rows=1; state=current

@@ -285,7 +285,7 @@ extension TableRange: ReportPart {
         self.doubtedCount = try reader.tagged("TableRange.0", or: 0 as Int64)
         self.isCut = try reader.tagged("TableRange.1", or: false as Bool)
         self.isAtLogEnd = try reader.tagged("TableRange.2", or: false as Bool)
-        self.lacksOldRecords = try reader.tagged("TableRange.3", or: false as Bool)
+        self.lacksRecords = try reader.tagged("TableRange.3", or: false as Bool)
     }
     package func encode(into writer: inout PartWriter) {
         (self.partition as PartitionIndex).encode(into: &writer)
@@ -298,7 +298,7 @@ extension TableRange: ReportPart {
         writer.put(self.doubtedCount as Int64, tagged: "TableRange.0")
         writer.put(self.isCut as Bool, tagged: "TableRange.1")
         writer.put(self.isAtLogEnd as Bool, tagged: "TableRange.2")
-        writer.put(self.lacksOldRecords as Bool, tagged: "TableRange.3")
+        writer.put(self.lacksRecords as Bool, tagged: "TableRange.3")
     }
 }
 

@@ -58,6 +58,10 @@ package struct PartitionCursor: Sendable {
     /// The round reads no batch that begins here or later.
     package let endOffset: Offset
     private let start: TablePosition?
+    /// Whether the table begins here, so that the gaps of the log are older than it.
+    private let isNew: Bool
+    /// Whether the log start has passed the table.
+    private var isOvertaken = false
     /// The ends of the epochs before this round's start, in the leader's log.
     private var history: [TablePosition] = []
     private var abandoned: [TablePosition] = []
@@ -97,13 +101,15 @@ package struct PartitionCursor: Sendable {
         self.leaderEpoch = log.leaderEpoch
         self.endOffset = endOffset
         self.start = start
-        let gapsEnd: Offset = start?.gapsEnd ?? log.compactedEnd
-        let expectsGaps: Bool = start == nil || log.isMirror || gapsEnd > 0
+        let isNew: Bool = start.map { log.isKeyed && $0.offset == 0 && $0.abandoned.isEmpty } ?? true
+        self.isNew = isNew
+        let gapsEnd: Offset = isNew ? log.compactedEnd : start?.gapsEnd ?? 0
+        let expectsGaps: Bool = isNew || log.isMirror || gapsEnd > 0
         self.gapsEnd = expectsGaps ? max(gapsEnd, Offset(1)) : Offset(0)
         let noted: Timestamp? = start?.holdChange == log.holdChange ? start?.heldSince : nil
         let formerHold: Int64 = start?.holdMilliseconds ?? Int64.max
-        let heldSince: Timestamp? = log.held(since: start == nil ? log.time : noted, millisecondsMax: formerHold)
-        let hasLapsed: Bool = start != nil && heldSince == nil
+        let heldSince: Timestamp? = log.held(since: isNew ? log.time : noted, millisecondsMax: formerHold)
+        let hasLapsed: Bool = !isNew && heldSince == nil
         self.lossEnd = expectsGaps && !hasLapsed ? Offset(0) : Offset(Int64.max)
         self.heldSince = heldSince
         self.log = log
@@ -124,10 +130,12 @@ package struct PartitionCursor: Sendable {
 
     package var isAtEnd: Bool { self.unverified == nil && self.offset >= self.endOffset }
 
-    /// Whether the round has passed a gap that may have had the tombstone of a row that the table has.
+    /// Whether the cursor has passed a gap that may have changed a row that the table has.
     ///
-    /// A log does not record what compaction has removed, so the gap of a replaced value counts too.
-    package var mayLackDeletes: Bool { self.log.isKeyed && self.compactedCount > 0 && (self.start?.offset ?? 0) > 0 }
+    /// Besides tombstones, a replaced record counts too: its successor may omit the values that it has changed.
+    package var lacksChanges: Bool { self.log.isKeyed && !self.isNew && (self.isOvertaken || self.compactedCount > 0) }
+
+    package var isCompacted: Bool { self.log.compactedEnd > 0 || self.gapsEnd > 1 }
 
     /// What to propose; nil if the position stays and nothing is lost.
     package var range: TableRange? {
@@ -169,8 +177,8 @@ package struct PartitionCursor: Sendable {
         proposed.isCut = self.cut != nil
         proposed.doubtedCount = self.doubtedCount ?? 0
         proposed.isAtLogEnd = end.offset >= self.log.offsets.upperBound
-        let lacksVersions: Bool = !self.log.isKeyed && self.log.compactedEnd > 0
-        proposed.lacksOldRecords = self.start == nil && (self.log.offsets.lowerBound > 0 || lacksVersions)
+        let lacksOldRows: Bool = self.log.offsets.lowerBound > 0 || (self.isCompacted && !self.log.isKeyed)
+        proposed.lacksRecords = skippedCount > 0 || (self.isNew && lacksOldRows)
         return proposed
     }
 
@@ -189,6 +197,10 @@ package struct PartitionCursor: Sendable {
 
     /// Compaction may have removed records below `end` from the batches that follow.
     package mutating func noteCompaction(upTo end: Offset) {
+        // A new leader learns how far the store is compacted only with its first read.
+        if self.isNew, self.reached.count == 1 { self.gapsEnd = max(self.gapsEnd, end) }
+        // This replica may still have values that another one has lost together with their tombstones.
+        if self.log.isKeyed { self.gapsEnd = min(self.gapsEnd, max(end, 1)) }
         if end > self.gapsEnd { self.lossEnd = max(self.lossEnd, end) }
     }
 
@@ -205,7 +217,9 @@ package struct PartitionCursor: Sendable {
     package mutating func advance(to offset: Offset, epoch: LeaderEpoch, foundCount: Int64? = nil) {
         precondition(offset > self.offset, "a record is read once")
         precondition(self.cut == nil, "a cut is committed before the records that follow it")
-        if let foundCount, self.offset < self.lossEnd {
+        // Below `gapsEnd`, the table has read only the last record of each key, so no other record there changes its row.
+        let isHarmless: Bool = self.log.isKeyed && self.heldSince != nil && offset <= self.gapsEnd
+        if let foundCount, self.offset < self.lossEnd, !isHarmless {
             let expectedCount: Int64 = offset - self.offset
             if expectedCount > foundCount { self.compactedCount += expectedCount - foundCount }
         }
@@ -270,6 +284,7 @@ package struct PartitionCursor: Sendable {
         }
         if next.offset < logStart {
             self.skipped = [next.offset..<logStart]
+            self.isOvertaken = true
         } else {
             self.history = passed.filter { $0.epoch < next.epoch }
             self.reached = [next]

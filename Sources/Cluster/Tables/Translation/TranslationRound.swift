@@ -9,7 +9,7 @@ package import Core
 /// | a record that needs a schema or columns | get them, and translate the rest of the chunk |
 /// | a problem of one partition | go on with the next partition |
 /// | a disk, store or registry that does not respond | commit what was read |
-/// | a gap that may have had tombstones | stop without a commit, so that later rounds find the same gap |
+/// | a gap that may have changed rows of a keyed table | stop without a commit, so that later rounds find the same gap |
 package struct TranslationRound: Sendable {
     package enum Event: Sendable {
         case began
@@ -64,6 +64,7 @@ package struct TranslationRound: Sendable {
     private let topic: String
     /// Whether this broker serves the schema registry.
     private let hasRegistry: Bool
+    private var hasBegun = false
     private var hasReadRegistry = false
     private var index = 0
     /// The offset of the current cursor before its last read.
@@ -101,6 +102,14 @@ package struct TranslationRound: Sendable {
 
     /// - Parameter cursors: as the last step has left them.
     package mutating func step(after event: Event, cursors: [PartitionCursor], now: Instant) -> Step {
+        // After the first step, only the current cursor can find a gap.
+        let suspectCount: Int = self.hasBegun ? 1 : cursors.count
+        self.hasBegun = true
+        if let stopped = cursors[self.index...].prefix(suspectCount).first(where: { $0.lacksChanges }) {
+            return .stop(
+                cause: "records of partition \(stopped.partition) were deleted or compacted before the table had them, "
+                    + "so it must be built again; run 'apus tables rebuild'")
+        }
         var cursor: PartitionCursor { cursors[self.index] }
         var place: String { "offset \(cursor.readOffset) of partition \(cursor.partition)" }
         switch event {
@@ -126,10 +135,6 @@ package struct TranslationRound: Sendable {
                 self.index += 1
             }
             return self.read(cursors)
-        case .translated where self.index < cursors.count && cursors[self.index].mayLackDeletes:
-            return .stop(
-                cause: "compaction may have removed tombstones of partition \(cursor.partition) before the table had "
-                    + "read them, so it must be built again; run 'apus tables rebuild'")
         case .translated(.end, _):
             // Without a batch, the rest is a gap that compaction has left.
             if cursors[self.index].offset <= self.readOffset { self.index += 1 }

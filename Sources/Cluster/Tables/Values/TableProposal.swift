@@ -128,8 +128,8 @@ package struct TableRange: Equatable, Sendable {
     package var isCut = false
     /// Whether the log has no records beyond `end`.
     package var isAtLogEnd = false
-    /// Whether this is the first range, and the log has lost records from which an earlier table may have rows.
-    package var lacksOldRecords = false
+    /// Whether the log has lost records up to `end` from which a former table may have rows or values.
+    package var lacksRecords = false
 }
 
 /// Why a request to the coordinator has no result.

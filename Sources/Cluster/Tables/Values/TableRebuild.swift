@@ -18,9 +18,9 @@ package struct TableRebuild: Equatable, Sendable {
     func advanced(by ranges: [TableRange], of topic: TopicImage) throws(TableRefusal) -> TableRebuild? {
         var next = self
         for range in ranges {
-            guard self.acceptsLoss || (!range.lacksOldRecords && range.skippedCount == 0) else {
+            guard self.acceptsLoss || !range.lacksRecords else {
                 throw TableRefusal.unavailable(
-                    "the rebuild would lose rows, because partition \(range.partition) lacks records; "
+                    "the rebuild would lose rows or values, because partition \(range.partition) lacks records; "
                         + "confirm that with 'apus tables rebuild --yes'")
             }
             // A truncated log may never reach its former end.

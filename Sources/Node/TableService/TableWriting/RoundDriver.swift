@@ -40,7 +40,7 @@ final class RoundDriver: @unchecked Sendable {
                     guard !plan.cursors.isEmpty || plan.round.hasWaited else {
                         return job.end(plan.round.outcome, cause: plan.round.cause)
                     }
-                    let truncated: [PartitionCursor] = plan.cursors.filter { $0.cut != nil }
+                    let truncated: [PartitionCursor] = plan.cursors.filter { $0.cut != nil && !$0.lacksChanges }
                     guard truncated.isEmpty else { return RowRemoval.start(job, cursors: truncated) }
                     job.run { try RoundDriver(job, plan, state, memory).begin() }
                 }
@@ -192,9 +192,7 @@ final class RoundDriver: @unchecked Sendable {
     }
 
     private func propose(_ proposal: TableProposal) {
-        var complete = proposal
-        complete.firstError = self.rows.firstError
-        self.job.propose(complete) {
+        self.job.propose(self.rows.finished(proposal)) {
             self.job.services.errorRows.increment(by: self.rows.errorCount)
             self.job.services.records.increment(by: self.rows.recordCount)
             for range in proposal.ranges { self.warnOfLosses(in: range) }

@@ -83,6 +83,19 @@ final class RoundRows {
         }
     }
 
+    /// Adds what is known only when the incomplete rows are written.
+    func finished(_ proposal: TableProposal) -> TableProposal {
+        var finished = proposal
+        finished.firstError = self.firstError
+        for (index, range) in proposal.ranges.enumerated() {
+            // Compaction may have removed the record that had the unchanged value.
+            guard (self.changes[range.partition]?.incomplete?.errorCount ?? 0) > 0 else { continue }
+            let cursor: PartitionCursor? = self.cursors.first { $0.partition == range.partition }
+            if cursor?.isCompacted == true { finished.ranges[index].lacksRecords = true }
+        }
+        return finished
+    }
+
     /// Continues with more columns.
     func use(_ translator: RowTranslator, spec: PartitionSpec) throws {
         try self.flush()

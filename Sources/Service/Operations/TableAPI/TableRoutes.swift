@@ -176,11 +176,12 @@ package struct TableRoutes: Sendable {
         let acceptsLoss: Bool = isForced || (summary?.rowCount == 0 && summary?.rebuiltKey == nil)
         if !acceptsLoss {
             let policy: String? = try await call.admin.setting("cleanup.policy", of: [topic.name])[topic.name]
-            let lacksVersions: Bool = !config.isKeyed && policy?.contains("compact") == true
+            // Debezium leaves unchanged values out, so only an older record may have had them.
+            let lacksVersions: Bool = config.mode != .upsert && policy?.contains("compact") == true
             let lacksRecords: Bool = lacksVersions || logs.contains { $0.new > 0 }
             guard !lacksRecords, summary?.outlivesLogs(endingAt: ends) == false else {
                 throw APIError.conflict(
-                    "the topic may no longer have the records of all rows, and a rebuild loses those rows for good; "
+                    "the topic may lack the records of some rows or values, and a rebuild loses those for good; "
                         + "confirm that with --yes, or with force in the API")
             }
         }

@@ -21,7 +21,7 @@ import Testing
         var first = TableRange(partition: 0, leaderEpoch: 9, start: nil, end: self.at(7, -1))
         first.end.gapsEnd = 1
         first.end.epochMax = 9
-        first.lacksOldRecords = true
+        first.lacksRecords = true
         #expect(self.open(nil, logStart: 7, [:]).range == first)
         #expect(self.open(first.end, logStart: 7, [:]).range == nil)
         #expect(self.open(self.at(8, 1), [1: self.at(10, 1)]).range == nil)
@@ -31,6 +31,7 @@ import Testing
         let start = self.at(8, 1)
         var expected = TableRange(partition: 0, leaderEpoch: 9, start: start, end: self.at(30, -1), skippedCount: 22)
         expected.end.epochMax = 9
+        expected.lacksRecords = true
         #expect(self.open(start, logStart: 30, [1: self.at(30, 1)]).range == expected)
     }
 
@@ -261,8 +262,39 @@ import Testing
         let compacted = self.round(from: nil, to: 100, compactedEnd: 50)
         let later = self.round(from: whole?.end, to: 20, compactedEnd: 10)
         let ranges: [TableRange] = [whole, compacted, later].compactMap { $0 }
-        #expect(ranges.map { $0.lacksOldRecords } == [false, true, false])
+        #expect(ranges.map { $0.lacksRecords } == [false, true, false])
         #expect(ranges.map { $0.isAtLogEnd } == [false, true, false])
+    }
+
+    /// A round of a keyed table that finds one record below `end`. Its leader learns of `compactedEnd` with the read.
+    private func keyedRound(from start: TablePosition?, to end: Offset, compactedEnd: Offset, holdChange: Int64 = 0)
+        -> PartitionCursor
+    {
+        var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(100), epochEnds: [:])
+        log.isKeyed = true
+        log.hold = Interval.seconds(1)
+        log.holdChange = holdChange
+        var cursor = PartitionCursor(0, from: start, to: 100, in: log)
+        cursor.noteCompaction(upTo: compactedEnd)
+        cursor.advance(to: end, epoch: 1, foundCount: 1)
+        return cursor
+    }
+
+    @Test("a keyed table passes the gaps that are older than its first row", arguments: [false, true])
+    func keyedBackfill(wasEmpty: Bool) {
+        let first = self.keyedRound(from: wasEmpty ? self.at(0, -1) : nil, to: 10, compactedEnd: 50)
+        // Another leader has compacted further.
+        let second = self.keyedRound(from: first.range?.end, to: 50, compactedEnd: 60)
+        #expect([first, second].map { $0.lacksChanges } == [false, false])
+        #expect([first, second].map { $0.range?.skippedCount } == [0, 0])
+        #expect(self.keyedRound(from: second.range?.end, to: 60, compactedEnd: 60).lacksChanges)
+        #expect(self.keyedRound(from: first.range?.end, to: 20, compactedEnd: 50, holdChange: 7).lacksChanges)
+    }
+
+    @Test("a keyed table stops at old gaps after it has read from a replica without them") func uncompactedReplica() {
+        let first = self.keyedRound(from: nil, to: 10, compactedEnd: 50)
+        let second = self.keyedRound(from: first.range?.end, to: 11, compactedEnd: 0)
+        #expect(self.keyedRound(from: second.range?.end, to: 20, compactedEnd: 50).lacksChanges)
     }
 
     @Test("a backfill counts gaps only if compaction has advanced since it began") func backfillGaps() {

@@ -70,11 +70,29 @@ struct TranslationRoundTests {
         bench.cursors[0].advance(to: 4, epoch: 1, foundCount: 4 - start)
         bench.expect(.translated(.end), .read(index: 0))
         bench.cursors[0].advance(to: 10, epoch: 1, foundCount: 5)
-        let cause =
-            "compaction may have removed tombstones of partition 0 before the table had read them, so it must be "
-            + "built again; run 'apus tables rebuild'"
-        let expected: TranslationRound.Step = isKeyed && start > 0 ? .stop(cause: cause) : .read(index: 1)
-        bench.expect(.translated(.end), expected)
+        bench.expect(.translated(.end), isKeyed && start > 0 ? Self.stop(at: 0) : .read(index: 1))
+    }
+
+    @Test("a keyed table with rows stops if the log start has passed it", arguments: [false, true], [0, 2] as [Int64])
+    func deletedRecords(isKeyed: Bool, start: Int64) {
+        let bench = Bench()
+        var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(10)..<Offset(10), epochEnds: [:])
+        log.isKeyed = isKeyed
+        let passed = PartitionCursor(1, from: TablePosition(offset: Offset(start), epoch: 1), to: 10, in: log)
+        func firstStep(after event: TranslationRound.Event) -> TranslationRound.Step {
+            var round = TranslationRound(topic: "orders", hasRegistry: true, schemaWait: nil, now: bench.now)
+            return round.step(after: event, cursors: [bench.cursors[0], passed], now: bench.now)
+        }
+        let steps: [TranslationRound.Step] = [firstStep(after: .began), firstStep(after: .registryAbsent("it is down"))]
+        let stops: [TranslationRound.Step] = [Self.stop(at: 1), Self.stop(at: 1)]
+        let others: [TranslationRound.Step] = [.read(index: 0), .commit]
+        #expect(steps == (isKeyed && start > 0 ? stops : others))
+    }
+
+    private static func stop(at partition: Int) -> TranslationRound.Step {
+        .stop(
+            cause: "records of partition \(partition) were deleted or compacted before the table had them, "
+                + "so it must be built again; run 'apus tables rebuild'")
     }
 
     @Test("a problem of one partition does not stop the others") func problems() {
