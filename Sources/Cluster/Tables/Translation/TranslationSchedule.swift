@@ -34,6 +34,7 @@ package struct TranslationSchedule: Sendable {
         var caughtUpAt: Instant
         var roundCause: String?
         var mergeCause: String?
+        var rebuiltKey: String?
     }
 
     private let runningMax: Int
@@ -56,6 +57,13 @@ package struct TranslationSchedule: Sendable {
     package mutating func lead(_ topic: TopicID, lag: Interval, now: Instant) {
         let caughtUpAt = self.tables[topic]?.caughtUpAt ?? now
         self.tables[topic] = Table(lag: lag, dueAt: now, roundAt: now, mergesUntil: now, caughtUpAt: caughtUpAt)
+    }
+
+    /// The commit `key` of a rebuild has nothing from this broker, so the pause and the cause of its last round are outdated.
+    package mutating func noteRebuild(of topic: TopicID, key: String, now: Instant) {
+        guard let table = self.tables[topic], table.runningSince == nil, table.rebuiltKey != key else { return }
+        self.lead(topic, lag: table.lag, now: now)
+        self.tables[topic]?.rebuiltKey = key
     }
 
     /// The broker has no more work on the table. Its running job was cancelled.

@@ -147,6 +147,9 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
         // What stops the running jobs also stops the tables that wait for their turn.
         let stall = self.jobs.values.compactMap { $0.stall(at: now) }.min()
         for (topic, table) in self.led {
+            if let key = summaries[topic]?.rebuiltKey, summaries[topic]?.positions[table.partitions[0]] == nil {
+                self.schedule.noteRebuild(of: topic, key: key, now: now)
+            }
             var lagRecords: Int64 = 0
             for id in table.ids {
                 guard let log = self.services.tier.services.replicas[id]?.leaderBounds(.lastStable)?.log else {

@@ -65,7 +65,9 @@ enum TablesCommand {
 
     private static func rebuild(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         _ = try self.request("POST", "/rebuild", body: ["force": JSONValue.boolean(parsed.has("--yes"))], parsed)
-        return try self.describe(parsed, terminal)
+        let line = "The rebuild has begun. 'apus tables describe' shows its progress."
+        APIView(try self.request("GET", "", body: nil, parsed)).print(lines: [line], parsed, terminal)
+        return 0
     }
 
     /// Calls a route below the table that `--topic` names.

@@ -33,6 +33,21 @@ import Testing
         #expect(self.starts([.failed, .done, .failed, .done, .failed, .done, .done]).last == "round 1000")
     }
 
+    @Test("a rebuild ends the pause and the cause of the former table, once") func rebuild() {
+        var schedule = TranslationSchedule(runningMax: 1)
+        schedule.lead(.zero, lag: .seconds(60), now: self.at(0))
+        for isFirst in [true, false] {
+            #expect(schedule.begin(now: self.at(0))?.job == .round)
+            schedule.ended(.zero, .failed, cause: "a gap", now: self.at(0))
+            #expect(schedule.begin(now: self.at(0))?.job == .merge)
+            schedule.ended(.zero, .done, cause: nil, now: self.at(0))
+            schedule.noteRebuild(of: .zero, key: "first", now: self.at(0))
+            let cause: String? = schedule.progress(of: .zero, lagRecords: 1, now: self.at(0))?.cause
+            #expect(cause == (isFirst ? nil : "a gap"))
+            #expect(schedule.deadline == self.at(isFirst ? 0 : 100))
+        }
+    }
+
     @Test("tables take turns within the limit of jobs, and show why they wait") func turns() {
         var random = SeededRandom(seed: 1)
         let other = TopicID(KafkaUUID.random(using: &random))
