@@ -90,7 +90,8 @@ import Wire
         #expect(rows.firstError != nil)
     }
 
-    @Test("a rebuild learns of a value that compaction may have removed", arguments: [0, 50] as [Int64], ["1ab", "2ab"])
+    @Test(
+        "a rebuild learns of a value that compaction may have removed", arguments: [0, 50] as [Int64], ["1ab", "2ab"])
     func compacted(compactedEnd: Int64, first: String) throws {
         let (rows, output) = try self.round([first, "1_c"], compactedEnd: Offset(compactedEnd))
         _ = try self.completed(rows, from: output.take())

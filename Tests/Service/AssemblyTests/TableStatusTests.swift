@@ -20,8 +20,10 @@ struct TableStatusTests {
             topic: .zero, metadata: TableKey(table: .zero, kind: .metadata, generation: 1, id: .zero), positions: [:],
             rowCount: 0, byteCount: 0, fileCount: 0, snapshotCount: 1, committedAt: 0, skippedCount: 7,
             divergedCount: 0, lostAt: 0, keysMovedAt: keysMovedAt, doubtedAt: doubtedAt)
-        var reports: [NodeID: TableProgress?] = [1: TableProgress(lagRecords: 1, lag: .seconds(1), cause: nil)]
-        if let seconds { reports[2] = TableProgress(lagRecords: 2, lag: .seconds(seconds), cause: cause) }
+        var reports: [NodeID: TableReport?] = [
+            1: TableReport(topic: .zero, lagRecords: 1, lag: .seconds(1), cause: nil)
+        ]
+        if let seconds { reports[2] = TableReport(topic: .zero, lagRecords: 2, lag: .seconds(seconds), cause: cause) }
         return TableStatus(
             topic: "t", config: TableConfig(["apus.table": mode]), summary: summary, cause: nil, leaders: [1, 2],
             reports: reports)
@@ -43,7 +45,7 @@ struct TableStatusTests {
     func withoutLag() {
         let table = TableStatus(
             topic: "t", config: TableConfig(["apus.table": "append"]), summary: nil, cause: "the store fails",
-            leaders: [1], reports: [1: TableProgress(lagRecords: 0, lag: .zero, cause: nil)])
+            leaders: [1], reports: [1: TableReport(topic: .zero, lagRecords: 0, lag: .zero, cause: nil)])
         let values: [String] = TableStatus.observations(of: [table], at: 0, pace: Self.pace).map(\.value)
         #expect(values == ["the table is waiting"])
     }
@@ -88,7 +90,7 @@ struct TableStatusTests {
             summary.errorCount = errorCount
             let table = TableStatus(
                 topic: "t", config: TableConfig(["apus.table": "append"]), summary: summary, cause: nil, leaders: [1],
-                reports: [1: TableProgress(lagRecords: 0, lag: .zero, cause: nil)])
+                reports: [1: TableReport(topic: .zero, lagRecords: 0, lag: .zero, cause: nil)])
             return TableStatus.observations(of: [table], at: time, pace: Self.pace).map(\.value)
         }
         #expect(values(errorCount: 1, at: 3_600_999) == ["the table has an error in 1 of 10 rows"])

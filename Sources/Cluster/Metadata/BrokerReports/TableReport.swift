@@ -1,17 +1,19 @@
 package import Core
 
 /// How far a table lags behind the partitions that one broker leads.
-package struct TableReport: Sendable {
+package struct TableReport: Equatable, Sendable {
     package var topic: TopicID
     package var lagRecords: Int64
     package var lagNanoseconds: Int64
     /// Why the broker waits.
     package var cause: String?
 
-    package init(topic: TopicID, lagRecords: Int64, lagNanoseconds: Int64, cause: String?) {
+    package var lag: Interval { Interval(nanoseconds: self.lagNanoseconds) }
+
+    package init(topic: TopicID, lagRecords: Int64, lag: Interval, cause: String?) {
         self.topic = topic
         self.lagRecords = lagRecords
-        self.lagNanoseconds = lagNanoseconds
+        self.lagNanoseconds = lag.nanoseconds
         self.cause = cause
     }
 }

@@ -50,7 +50,7 @@ struct TableContent: Sendable {
             entry.lastTime = file.longBounds(of: column).map { Timestamp($0.upperBound / 1000) }
         }
         if let errors = file.statistics.first(where: { $0.fieldID == KafkaColumn.error.rawValue }) {
-            entry.errorCount = file.rowCount - errors.nullCount
+            entry.errorCount = file.rowCount.subtractingClamped(errors.nullCount)
         }
         self.files[file.key] = entry
         if let target = file.referencedFile { self.deletes[target] = file.key }

@@ -31,7 +31,7 @@ struct TableKeeper: Sendable {
     private var oldestTime: Timestamp?
     private var remark: String?
     private var queue: [(call: CallID, action: TableRequest.Action)] = []
-    /// It is not in the queue, because the causes that stop rounds do not stop it.
+    /// A request for a rebuild. It is not in the queue, because a table that waits can be rebuilt too.
     private var rebuild: (call: CallID, ends: [PartitionIndex: TablePosition], acceptsLoss: Bool)?
     private var pending: (isAppend: Bool, since: Instant)?
     private var merges = MergePlanner()
@@ -320,11 +320,10 @@ struct TableKeeper: Sendable {
         let metadata = TableMetadata(
             id: key.table, location: context.location, fields: ledger.columns.fields,
             timestampMs: context.time.rawValue, schemaID: Int32(min(number, 1 << 29)))
-        // The sweep would run before the queries of its generation have ended.
+        // A new generation starts the prepared sweep, and this one begins too early for the queries that it waits for.
         self.nextSweep = nil
         self.hasChanged = true
-        var calls: [Caller] = []
-        if let request { calls.append((request.call, [])) }
+        let calls: [Caller] = request.map { [($0.call, [])] } ?? []
         self.commit(TableDraft(TableContent(key: key, metadata: metadata, ledger: ledger)), calls: calls, context)
     }
 

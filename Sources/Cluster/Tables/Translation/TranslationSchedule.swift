@@ -1,4 +1,5 @@
 package import Core
+package import Metadata
 
 /// Decides when a broker works on which of its tables. The table that has waited longest goes first.
 ///
@@ -105,11 +106,12 @@ package struct TranslationSchedule: Sendable {
     }
 
     /// The state of a table whose positions are `lagRecords` offsets behind the logs.
-    package mutating func progress(of topic: TopicID, lagRecords: Int64, now: Instant) -> TableProgress? {
+    package mutating func progress(of topic: TopicID, lagRecords: Int64, now: Instant) -> TableReport? {
         if lagRecords == 0 { self.tables[topic]?.caughtUpAt = now }
         guard let table = self.tables[topic] else { return nil }
-        return TableProgress(
-            lagRecords: lagRecords, lag: now - table.caughtUpAt, cause: table.roundCause ?? table.mergeCause)
+        return TableReport(
+            topic: topic, lagRecords: lagRecords, lag: now - table.caughtUpAt,
+            cause: table.roundCause ?? table.mergeCause)
     }
 
     private var first: (dueAt: Instant, topic: TopicID)? {

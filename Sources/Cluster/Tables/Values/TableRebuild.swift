@@ -1,7 +1,7 @@
 import Core
 import Metadata
 
-/// What a new table needs to know until it replaces the former one, whose folder and id it shares.
+/// The state of a new table until it replaces the former one. Both have the same folder and id.
 ///
 /// It is part of each commit, so a rebuild survives the loss of its coordinator. The former table gets no more commits.
 package struct TableRebuild: Equatable, Sendable {

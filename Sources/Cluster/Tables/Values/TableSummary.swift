@@ -40,20 +40,6 @@ package struct TableSummary: Equatable, Sendable {
     }
 }
 
-/// How far a table lags behind the partitions that one broker leads.
-package struct TableProgress: Equatable, Sendable {
-    package var lagRecords: Int64
-    package var lag: Interval
-    /// Why the broker waits.
-    package var cause: String?
-
-    package init(lagRecords: Int64, lag: Interval, cause: String?) {
-        self.lagRecords = lagRecords
-        self.lag = lag
-        self.cause = cause
-    }
-}
-
 /// What the coordinator has to tell operators about a table.
 package struct TableNote: Equatable, Sendable {
     package var topic: TopicID

@@ -45,7 +45,7 @@ package final class TableService: NodeComponent {
         var notes: [TableNote] = []
         /// Why all tables wait, and since when.
         var outage: (cause: String, since: Instant)?
-        var progress: [TopicID: TableProgress] = [:]
+        var progress: [TopicID: TableReport] = [:]
     }
 
     /// A larger response is decoded on the pool, so that it does not delay producers.
@@ -86,10 +86,10 @@ package final class TableService: NodeComponent {
     package var isCoordinator: Bool { self.driver != nil }
 
     /// What this broker has noted as a partition leader.
-    package var progress: [TopicID: TableProgress] { self.shared.withLock { $0.progress } }
+    package var progress: [TopicID: TableReport] { self.shared.withLock { $0.progress } }
 
     /// Sets an entry of `progress`.
-    package func note(_ progress: TableProgress?, of topic: TopicID) {
+    package func note(_ progress: TableReport?, of topic: TopicID) {
         self.shared.withLock { $0.progress[topic] = progress }
     }
 

@@ -201,21 +201,14 @@ final class RoundDriver: @unchecked Sendable {
     }
 
     private func warnOfLosses(in range: TableRange) {
-        let log = self.job.services.tier.services.log
-        let partition = LogValue(TopicPartition(topic: self.job.table.name, partition: range.partition))
-        let position = LogValue(range.start?.offset ?? Offset.unknown)
-        if range.skippedCount > 0 || range.divergedCount > 0 {
-            log.warn(
-                "a table differs from its topic: it skips deleted, compacted or invalid records, or cannot undo records that the log has lost",
-                [
-                    "partition": partition, "position": position, "skipped": LogValue(range.skippedCount),
-                    "lost": LogValue(range.divergedCount),
-                ])
-        }
-        guard range.doubtedCount > 0 else { return }
-        log.warn(
-            "a table may differ from its topic: the log lacks the batch that would rule out a rival recovery",
-            ["partition": partition, "position": position, "records": LogValue(range.doubtedCount)])
+        guard range.skippedCount > 0 || range.divergedCount > 0 || range.doubtedCount > 0 else { return }
+        self.job.services.tier.services.log.warn(
+            "a table may differ from its topic; the finding table-loss has the remedy",
+            [
+                "partition": LogValue(TopicPartition(topic: self.job.table.name, partition: range.partition)),
+                "position": LogValue(range.start?.offset ?? Offset.unknown), "skipped": LogValue(range.skippedCount),
+                "lost": LogValue(range.divergedCount), "doubted": LogValue(range.doubtedCount),
+            ])
     }
 
     private func end() {

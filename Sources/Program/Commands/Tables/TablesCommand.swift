@@ -112,10 +112,7 @@ enum TablesCommand {
         AdminOutput.counted(Int(digits) ?? 0, noun)
     }
 
-    private static func size(of table: JSONValue) -> String {
-        let bytes: Int64 = Int64(table.shown("bytes")) ?? 0
-        return Wording.bytes(bytes)
-    }
+    private static func size(of table: JSONValue) -> String { Wording.bytes(Int64(table.shown("bytes")) ?? 0) }
 
     private static func notes(of table: JSONValue) -> [String] {
         var notes: [String] = [table.shown("cause"), table.shown("remark")].filter { !$0.isEmpty }

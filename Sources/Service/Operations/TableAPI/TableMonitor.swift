@@ -31,7 +31,9 @@ package final class TableMonitor: FindingSource {
         self.metadata = metadata
         self.calls = calls
         self.pace = pace
-        calls.serve(Self.kind) { _, reply in reply(.success(TableMonitor.encode(tables.progress))) }
+        calls.serve(Self.kind) { _, reply in
+            reply(.success(tables.progress.values.sorted { $0.topic < $1.topic }.payload))
+        }
         Self.register(tables, metadata, in: metrics)
     }
 
@@ -54,12 +56,11 @@ package final class TableMonitor: FindingSource {
         let image = self.metadata.current.image
         let active = topics.filter { image.tableConfig(ofTopic: $0.name).isOn }
         let brokers = Set<NodeID>(active.flatMap { $0.partitions.map(\.leader) }).subtracting([NodeID.none]).sorted()
-        let results: [[TopicID: TableProgress]?] = await brokers.concurrentMap { await self.progress(at: $0) }
-        var responses: [NodeID: [TopicID: TableProgress]] = [:]
-        for (broker, result) in zip(brokers, results) { responses[broker] = result }
+        let results: [[TopicID: TableReport]?] = await brokers.concurrentMap { await self.progress(at: $0) }
+        let responses = Dictionary(uniqueKeysWithValues: zip(brokers, results)).compactMapValues { $0 }
         let summaries = self.tables.summaries
         return topics.map { topic -> TableStatus in
-            let reports: [NodeID: TableProgress?] = responses.mapValues { $0[topic.id] }
+            let reports: [NodeID: TableReport?] = responses.mapValues { $0[topic.id] }
             var status = TableStatus(
                 topic: topic.name, config: image.tableConfig(ofTopic: topic.name), summary: summaries[topic.id],
                 cause: self.tables.cause(of: topic.id), leaders: Set(topic.partitions.map(\.leader)), reports: reports)
@@ -102,34 +103,17 @@ package final class TableMonitor: FindingSource {
         return TableStatus.observations(of: previous.tables, at: time, pace: self.pace)
     }
 
-    // MARK: The call
-
     /// Nil if the broker does not answer, or if its release has another layout.
-    private func progress(at broker: NodeID) async -> [TopicID: TableProgress]? {
+    private func progress(at broker: NodeID) async -> [TopicID: TableReport]? {
         let result = await awaitCompletion(ifDropped: Result<ByteSlice, NodeCallError>.failure(.stopping)) {
             completion in
             self.calls.call(Self.kind, ByteSlice.empty, to: broker, timeout: Self.timeout, completion: completion)
         }
-        let reports: [TableReport]
         do {
-            reports = try [TableReport](payload: result.get())
+            return Dictionary(try [TableReport](payload: result.get()).map { ($0.topic, $0) }) { $1 }
         } catch {
             return nil
         }
-        var progress: [TopicID: TableProgress] = [:]
-        for report in reports {
-            progress[report.topic] = TableProgress(
-                lagRecords: report.lagRecords, lag: Interval(nanoseconds: report.lagNanoseconds), cause: report.cause)
-        }
-        return progress
-    }
-
-    private static func encode(_ progress: [TopicID: TableProgress]) -> ByteSlice {
-        let reports: [TableReport] = progress.sorted(by: { $0.key < $1.key }).map { id, table in
-            TableReport(
-                topic: id, lagRecords: table.lagRecords, lagNanoseconds: table.lag.nanoseconds, cause: table.cause)
-        }
-        return reports.payload
     }
 
     // MARK: Metrics
@@ -137,7 +121,7 @@ package final class TableMonitor: FindingSource {
     private typealias Samples = @Sendable () -> [MetricRegistry.Sample]
 
     private static func register(_ tables: TableService, _ metadata: PublishedMetadata, in metrics: MetricRegistry) {
-        func led(_ value: @escaping @Sendable (TableProgress) -> Double) -> Samples {
+        func led(_ value: @escaping @Sendable (TableReport) -> Double) -> Samples {
             { [weak tables] in
                 guard let tables else { return [] }
                 return TableMonitor.samples(tables.progress.mapValues(value), in: metadata.current.image)

@@ -36,14 +36,14 @@ package struct TableStatus: Sendable {
     ///   - reports: of the brokers that have answered, with nil for one that has not begun the table.
     package init(
         topic: String, config: TableConfig, summary: TableSummary?, cause: String?, leaders: Set<NodeID>,
-        reports: [NodeID: TableProgress?]
+        reports: [NodeID: TableReport?]
     ) {
         self.topic = topic
         self.config = config
         self.summary = summary
         guard config.isOn else { return }
         var causes: [String] = []
-        var known: [TableProgress] = []
+        var known: [TableReport] = []
         for leader in leaders.sorted() {
             guard let report = reports[leader] else {
                 causes.append(
@@ -56,9 +56,7 @@ package struct TableStatus: Sendable {
         causes += known.compactMap(\.cause)
         self.cause = cause ?? causes.first
         guard known.count == leaders.count else { return }
-        var records: Int64 = 0
-        for progress in known { records += min(max(0, progress.lagRecords), Int64.max - records) }
-        self.lagRecords = records
+        self.lagRecords = known.reduce(Int64(0)) { $0.addingClamped(max($1.lagRecords, 0)) }
         self.lag = known.map(\.lag).max()
     }
 
@@ -74,8 +72,10 @@ package struct TableStatus: Sendable {
 
     package static func observations(of tables: [TableStatus], at time: Timestamp, pace: Pace) -> [Observation] {
         let delays: [Observation] = tables.compactMap { $0.delay(pace: pace) }
-        let losses: [Observation] = tables.compactMap { $0.loss(at: time, pace: pace) }
-        let errors: [Observation] = tables.compactMap { $0.errors(at: time, pace: pace) }
+        let since: Int64 = time.rawValue - pace.minutes(60).milliseconds
+        func isRecent(_ event: Timestamp?) -> Bool { event.map { $0.rawValue > since } ?? false }
+        let losses: [Observation] = tables.compactMap { $0.loss(isRecent) }
+        let errors: [Observation] = tables.compactMap { $0.errors(isRecent) }
         return Self.limited(delays) + Self.limited(losses) + Self.limited(errors)
     }
 
@@ -109,10 +109,8 @@ package struct TableStatus: Sendable {
             after: pace.minutes(5))
     }
 
-    private func loss(at time: Timestamp, pace: Pace) -> Observation? {
+    private func loss(_ isRecent: (Timestamp?) -> Bool) -> Observation? {
         guard let summary = self.summary else { return nil }
-        let since: Int64 = time.rawValue - pace.minutes(60).milliseconds
-        func isRecent(_ event: Timestamp?) -> Bool { event.map { $0.rawValue > since } ?? false }
         var values: [String] = []
         var causes: [String] = []
         var remedies: [String] = []
@@ -161,11 +159,9 @@ package struct TableStatus: Sendable {
     }
 
     /// A few errors are a finding for an hour, because the rows of an append table stay.
-    private func errors(at time: Timestamp, pace: Pace) -> Observation? {
+    private func errors(_ isRecent: (Timestamp?) -> Bool) -> Observation? {
         guard let summary = self.summary, summary.errorCount > 0, self.config.isOn else { return nil }
-        let since: Int64 = time.rawValue - pace.minutes(60).milliseconds
-        let isRecent: Bool = summary.lastErrorAt.map { $0.rawValue > since } ?? false
-        guard isRecent || summary.errorCount > summary.rowCount / 2 else { return nil }
+        guard isRecent(summary.lastErrorAt) || summary.errorCount > summary.rowCount / 2 else { return nil }
         let count = "\(Wording.digits(summary.errorCount)) of \(Wording.count(summary.rowCount, "row"))"
         return self.observation(
             Self.errorCheck, value: "the table has an error in \(count)",

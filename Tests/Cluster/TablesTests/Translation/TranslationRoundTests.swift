@@ -83,7 +83,9 @@ struct TranslationRoundTests {
             var round = TranslationRound(topic: "orders", hasRegistry: true, schemaWait: nil, now: bench.now)
             return round.step(after: event, cursors: [bench.cursors[0], passed], now: bench.now)
         }
-        let steps: [TranslationRound.Step] = [firstStep(after: .began), firstStep(after: .registryAbsent("it is down"))]
+        let steps: [TranslationRound.Step] = [
+            firstStep(after: .began), firstStep(after: .registryAbsent("it is down")),
+        ]
         let stops: [TranslationRound.Step] = [Self.stop(at: 1), Self.stop(at: 1)]
         let others: [TranslationRound.Step] = [.read(index: 0), .commit]
         #expect(steps == (isKeyed && start > 0 ? stops : others))

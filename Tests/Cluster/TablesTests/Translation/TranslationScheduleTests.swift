@@ -1,4 +1,5 @@
 import Core
+import Metadata
 import Tables
 import Testing
 
@@ -60,6 +61,6 @@ import Testing
         begun.append(schedule.begin(now: self.at(3))?.topic)
         #expect(begun == [TopicID.zero, nil, other])
         let progress = schedule.progress(of: .zero, lagRecords: 4, now: self.at(9))
-        #expect(progress == TableProgress(lagRecords: 4, lag: .milliseconds(9), cause: "damage"))
+        #expect(progress == TableReport(topic: .zero, lagRecords: 4, lag: .milliseconds(9), cause: "damage"))
     }
 }

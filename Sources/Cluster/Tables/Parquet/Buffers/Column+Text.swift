@@ -2,7 +2,7 @@ import Core
 import Schemas
 
 extension Column {
-    /// So many elements are longer than an excerpt.
+    /// This many elements or bytes fill an excerpt.
     private static let elementCountMax = 40
 
     /// The start of a value, for people; nil for null.
