@@ -285,16 +285,19 @@ import Testing
         let first = self.keyedRound(from: wasEmpty ? self.at(0, -1) : nil, to: 10, compactedEnd: 50)
         // Another leader has compacted further.
         let second = self.keyedRound(from: first.range?.end, to: 50, compactedEnd: 60)
-        #expect([first, second].map { $0.lacksChanges } == [false, false])
-        #expect([first, second].map { $0.range?.skippedCount } == [0, 0])
-        #expect(self.keyedRound(from: second.range?.end, to: 60, compactedEnd: 60).lacksChanges)
-        #expect(self.keyedRound(from: first.range?.end, to: 20, compactedEnd: 50, holdChange: 7).lacksChanges)
+        let beyond = self.keyedRound(from: second.range?.end, to: 60, compactedEnd: 60)
+        let switched = self.keyedRound(from: first.range?.end, to: 20, compactedEnd: 50, holdChange: 7)
+        let stops: [Bool] = [first, second, beyond, switched].map { $0.lacksChanges }
+        let counts: [Int64] = [first, second].compactMap { $0.range?.skippedCount }
+        #expect(stops == [false, false, true, true])
+        #expect(counts == [0, 0])
     }
 
     @Test("a keyed table stops at old gaps after it has read from a replica without them") func uncompactedReplica() {
         let first = self.keyedRound(from: nil, to: 10, compactedEnd: 50)
         let second = self.keyedRound(from: first.range?.end, to: 11, compactedEnd: 0)
-        #expect(self.keyedRound(from: second.range?.end, to: 20, compactedEnd: 50).lacksChanges)
+        let third = self.keyedRound(from: second.range?.end, to: 20, compactedEnd: 50)
+        #expect(third.lacksChanges)
     }
 
     @Test("a backfill counts gaps only if compaction has advanced since it began") func backfillGaps() {
