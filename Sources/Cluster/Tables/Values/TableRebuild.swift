@@ -1,7 +1,7 @@
 import Core
 import Metadata
 
-/// What a new table needs to know until it replaces the former one, whose folder and id it shares.
+/// The state of a new table until it replaces the former one. Both have the same folder and id.
 ///
 /// It is part of each commit, so a rebuild survives the loss of its coordinator. The former table gets no more commits.
 package struct TableRebuild: Equatable, Sendable {
@@ -18,9 +18,9 @@ package struct TableRebuild: Equatable, Sendable {
     func advanced(by ranges: [TableRange], of topic: TopicImage) throws(TableRefusal) -> TableRebuild? {
         var next = self
         for range in ranges {
-            guard self.acceptsLoss || (!range.lacksOldRecords && range.skippedCount == 0) else {
+            guard self.acceptsLoss || !range.lacksRecords else {
                 throw TableRefusal.unavailable(
-                    "the rebuild would lose rows, because partition \(range.partition) lacks records; "
+                    "the rebuild would lose rows or values, because partition \(range.partition) lacks records; "
                         + "confirm that with 'apus tables rebuild --yes'")
             }
             // A truncated log may never reach its former end.
