@@ -49,9 +49,9 @@ package struct ValueType: Sendable {
     package struct Member: Sendable {
         package let name: String
         package let type: Int
-        /// With `number`, it identifies the member in other versions of the schema.
+        /// It identifies the member in other versions of the schema.
         package var identity: String
-        /// Zero except in Protobuf.
+        /// Positive only in Protobuf.
         package var number = 0
         /// Names that identify the member if its identity is not known.
         package var aliases: [String] = []

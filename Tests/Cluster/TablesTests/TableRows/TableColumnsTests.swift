@@ -14,13 +14,13 @@ struct TableColumnsTests {
         #expect(table.columns.schemaID == 3)
     }
 
-    @Test("Protobuf matches by name, and in the first mapping a renamed field by its number") func numbers() throws {
+    @Test("Protobuf matches by name, so a new field never takes the column of its number") func numbers() throws {
         let table = TestTable()
         try table.add(.protobuf, "syntax='proto3'; message M { int32 a=1; int32 b=2; }", "{'a':1,'b':2}")
         try table.add(.protobuf, "syntax='proto3'; message M { int64 z=1; int32 b=3; }", "{'z':3,'b':4}")
         try table.add(.protobuf, "syntax='proto3'; message N { int32 n=1; int32 a=2; }", "{'n':5,'a':6}")
-        try table.expect(["{'a':1,'b':2}", "{'a':3,'b':4}", "{'n':5,'a':6}"])
-        #expect(table.outline == "a:long b:int n:int")
+        try table.expect(["{'a':1,'b':2}", "{'z':3,'b':4}", "{'n':5,'a':6}"])
+        #expect(table.outline == "a:int b:int z:long n:int")
     }
 
     @Test("renumbered fields keep their columns", arguments: [TableColumns.Mapping.first, .second])

@@ -57,7 +57,7 @@ package final class ProtobufLayout {
         _ = self.index(of: root, as: .record)
         while let next = self.unlisted.popLast() {
             for field in next.message.fields {
-                let member = try self.member(field, of: next.message)
+                let member = try self.member(field)
                 self.types[next.index].members.append(member)
             }
         }
@@ -82,7 +82,7 @@ package final class ProtobufLayout {
         return self.reader.unknownFieldCount == unknownCount
     }
 
-    private func member(_ field: LinkedField, of message: MessageType) throws(SchemaError) -> ValueType.Member {
+    private func member(_ field: LinkedField) throws(SchemaError) -> ValueType.Member {
         var type = try self.elementType(of: field)
         if field.isRepeated, self.types[type].kind != .map {
             var element = ValueType.Member("element", type: type)
@@ -90,9 +90,7 @@ package final class ProtobufLayout {
             type = self.add(ValueType(.list, members: [element]))
         }
         var member = ValueType.Member(field.name, type: type)
-        member.identity = message.name
         member.number = field.number
-        member.aliases = [field.name]
         member.source = self.rules.count
         self.rules.append(Rule(field, pool: self.pool))
         return member

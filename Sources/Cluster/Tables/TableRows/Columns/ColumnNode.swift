@@ -24,7 +24,7 @@ struct ColumnNode: Hashable, Sendable {
         case json, record, union, list, map
     }
 
-    /// A name, or a message with a field number. Names can be long, so only their FNV-1a is stored.
+    /// A name. Release 0.4.0 has also stored messages with field numbers. Names can be long, so only their FNV-1a is stored.
     struct Key: Hashable, Sendable {
         let digest: UInt64
         let number: Int32

@@ -54,14 +54,9 @@ final class Step {
 
     /// The column that it needs.
     var node: ColumnNode {
-        var keys = [ColumnNode.Key(self.member.identity, number: self.member.number)]
+        // A field's number does not count, because Connect's Protobuf converter numbers the fields anew for each schema.
+        var keys = [ColumnNode.Key(self.member.identity, number: min(self.member.number, 0))]
         for alias in self.member.aliases.prefix(ColumnNode.keysMax - 1) { keys.append(ColumnNode.Key(alias)) }
-        // In Protobuf, the name decides, because Connect's converter numbers the fields anew for each schema. The first
-        // mapping also follows a renamed field by its number, except in Debezium's rows.
-        if self.member.number > 0 {
-            let followsNumber: Bool = self.mapping == .first && !self.member.identity.hasSuffix("Value")
-            keys = followsNumber ? [keys[1], keys[0]] : [keys[1]]
-        }
         let target = self.target
         return ColumnNode(name: self.columnName, form: target.form, keys: keys, children: target.parts.map(\.node))
     }
