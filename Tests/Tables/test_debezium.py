@@ -96,11 +96,12 @@ def test_the_table_equals_its_source(lake: Lake, store_kind: str, converter: str
             assert [row[name] is not None for row in rows] == [database.misfits[key] for key in keys], column(rows, "_kafka_error")
 
 
-def test_a_new_schema_of_keys_is_reported_if_it_moves_them_to_other_partitions(lake: Lake) -> None:
-    topic = lake.topic(2, mode="debezium")
-    converter = Converter(lake, topic, "avro")
-    for kind in "int", "bigint":
-        assert not lake.status(topic).get("remark")
-        lake.write(topic, [converter.change({"id": kind}, key, {"id": key}, "c") for key in range(20)])
-        lake.catch_up(topic)
-    lake.wait(topic, lambda: "their schema has changed" in str(lake.status(topic).get("remark")), "the moved keys are reported")
+@pytest.mark.parametrize("name", ["avro", "inline-json"])
+def test_a_table_stops_before_a_new_schema_moves_its_keys_to_other_partitions(lake: Lake, name: str) -> None:
+    topic = lake.topic(3, mode="debezium")
+    converter = Converter(lake, topic, name)
+    lake.write(topic, [converter.change({"id": "int"}, key, {"id": key}, "c") for key in range(20)])
+    rows = lake.rows(topic)
+    lake.write(topic, [converter.change({"id": "bigint"}, key, {"id": key}, "u") for key in range(20)])
+    lake.wait(topic, lambda: "the keys have another schema" in str(lake.status(topic).get("cause")), "the table stops")
+    assert column(lake.readers.rows(topic), "_kafka_key") == column(rows, "_kafka_key")

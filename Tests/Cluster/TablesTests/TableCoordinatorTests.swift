@@ -302,6 +302,25 @@ struct TableCoordinatorTests {
         #expect(bench.remark?.hasPrefix("some keys are not in the partitions") == true)
     }
 
+    @Test("keys of a second form are refused, also by the next coordinator, unless a custom partitioner places them")
+    func keyForms() throws {
+        let bench = try TableBench(mode: "upsert")
+        let forms = [KeyForm(type: 1, shared: 1), KeyForm(type: 2, shared: 2)]
+        for count in 1...2 {
+            var proposal = try bench.proposal()
+            proposal.keyForms = Array(forms.prefix(count))
+            try bench.commit(proposal)
+        }
+        try bench.elect()
+        #expect(try bench.state().keyForms == forms)
+        var proposal = try bench.proposal()
+        proposal.keyForms = [KeyForm(type: 1, shared: 2)]
+        #expect(try bench.refusal(of: proposal)?.description.hasPrefix("the keys have another schema") == true)
+        proposal.ranges[0].hasMovedKeys = true
+        try bench.commit(proposal)
+        #expect(try bench.state().keyForms == forms)
+    }
+
     @Test("a doubt does not count as a loss, and stays reported, also by the next coordinator")
     func doubt() throws {
         let bench = try TableBench()

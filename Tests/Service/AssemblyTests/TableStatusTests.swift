@@ -64,7 +64,7 @@ struct TableStatusTests {
         let table = self.status(mode: "upsert", seconds: 0, keysMovedAt: 1000)
         let finding = try #require(TableStatus.observations(of: [table], at: 3_600_000, pace: Self.pace).first)
         #expect(finding.cause.hasSuffix("Apus cannot tell a custom partitioner from keys that have moved."))
-        #expect(finding.remedy.hasPrefix("If the partitions, the partitioner and the keys' schema have never "))
+        #expect(finding.remedy.hasPrefix("If the topic has never grown and its partitioner has never changed, do "))
     }
 
     @Test("a doubt is a finding for an hour of its own")

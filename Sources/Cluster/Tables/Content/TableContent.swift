@@ -78,7 +78,8 @@ struct TableContent: Sendable {
         }
         return TableState(
             generation: self.key.generation, location: self.metadata.location, columns: self.ledger.columns,
-            spec: self.metadata.spec, positions: self.ledger.positions, files: files.sorted { $0.key < $1.key })
+            spec: self.metadata.spec, positions: self.ledger.positions, files: files.sorted { $0.key < $1.key },
+            keyForms: self.ledger.keyForms)
     }
 
     /// The newest data files, and then their delete files.
@@ -147,6 +148,8 @@ package struct TableLedger: Equatable, Sendable {
     /// See `TableSummary.firstError`.
     var firstError: String?
     var lastErrorAt: Timestamp?
+    /// One for each type of keys.
+    var keyForms: [KeyForm] = []
 
     /// Its value is the payload in Base64.
     static let property = "apus.state"

@@ -34,6 +34,7 @@ struct TableDraft {
         try self.check(proposal.ranges, of: topic)
         try self.checkFiles(of: proposal)
         var ledger = self.content.ledger
+        ledger.keyForms = try proposal.keyForms(after: ledger.keyForms)
         if let rebuild = ledger.rebuild { ledger.rebuild = try rebuild.advanced(by: proposal.ranges, of: topic) }
         if let error = proposal.firstError {
             if ledger.firstError == nil || self.content.errorCount == 0 { ledger.firstError = error }

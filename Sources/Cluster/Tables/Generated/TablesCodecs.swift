@@ -131,6 +131,7 @@ extension TableLedger: ReportPart {
         self.rebuild = try reader.tagged("TableLedger.1", or: nil as TableRebuild?)
         self.firstError = try reader.tagged("TableLedger.2", or: nil as String?)
         self.lastErrorAt = try reader.tagged("TableLedger.3", or: nil as Timestamp?)
+        self.keyForms = try reader.tagged("TableLedger.4", or: [] as [KeyForm])
     }
     package func encode(into writer: inout PartWriter) {
         (self.mode as String).encode(into: &writer)
@@ -146,6 +147,18 @@ extension TableLedger: ReportPart {
         writer.put(self.rebuild as TableRebuild?, tagged: "TableLedger.1")
         writer.put(self.firstError as String?, tagged: "TableLedger.2")
         writer.put(self.lastErrorAt as Timestamp?, tagged: "TableLedger.3")
+        writer.put(self.keyForms as [KeyForm], tagged: "TableLedger.4")
+    }
+}
+
+extension KeyForm: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.type = try Int64(from: &reader)
+        self.shared = try Int64(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.type as Int64).encode(into: &writer)
+        (self.shared as Int64).encode(into: &writer)
     }
 }
 
@@ -263,6 +276,7 @@ extension TableProposal: ReportPart {
         self.added = try reader.files() as [TableFile]
         self.removed = try reader.keys() as [TableKey]
         self.firstError = try reader.tagged("TableProposal.0", or: nil as String?)
+        self.keyForms = try reader.tagged("TableProposal.1", or: [] as [KeyForm])
     }
     package func encode(into writer: inout PartWriter) {
         (self.generation as Int64).encode(into: &writer)
@@ -270,6 +284,7 @@ extension TableProposal: ReportPart {
         writer.put(files: self.added as [TableFile])
         writer.put(keys: self.removed as [TableKey])
         writer.put(self.firstError as String?, tagged: "TableProposal.0")
+        writer.put(self.keyForms as [KeyForm], tagged: "TableProposal.1")
     }
 }
 
@@ -340,6 +355,7 @@ extension TableState: ReportPart {
         self.spec = try reader.spec() as PartitionSpec
         self.positions = try reader.positions() as [PartitionIndex:TablePosition]
         self.files = try reader.files() as [TableFile]
+        self.keyForms = try reader.tagged("TableState.0", or: [] as [KeyForm])
     }
     package func encode(into writer: inout PartWriter) {
         (self.generation as Int64).encode(into: &writer)
@@ -348,6 +364,7 @@ extension TableState: ReportPart {
         writer.put(spec: self.spec as PartitionSpec)
         writer.put(positions: self.positions as [PartitionIndex:TablePosition])
         writer.put(files: self.files as [TableFile])
+        writer.put(self.keyForms as [KeyForm], tagged: "TableState.0")
     }
 }
 

@@ -113,8 +113,8 @@ struct TableKeeper: Sendable {
         guard ledger.isKeyed else { return nil }
         guard Int64(topic.partitions.count) > ledger.firstPartitionCount else {
             guard ledger.keysMovedAt != nil else { return nil }
-            return "some keys are not in the partitions that clients choose by default, or their schema has changed; "
-                + "a custom partitioner is harmless, but after growth, a new partitioner or a new schema of the keys, "
+            return "some keys are not in the partitions that clients choose by default, and Apus cannot tell why; "
+                + "a custom partitioner is harmless, but if the topic has grown or its partitioner has changed, "
                 + "a key keeps its old row too, until its old partition gets a tombstone"
         }
         return

@@ -2,18 +2,26 @@ import Core
 package import Schemas
 import Wire
 
+/// What all keys of one type must share, so that a record finds the row of its key. A table stores these digests, so their
+/// computation must not change.
+package struct KeyForm: Hashable, Sendable {
+    /// Of the type's name, and of the number of partitions, which decides what `shared` covers.
+    package var type: Int64
+    /// Of the names of the fields. If the bytes of a key choose its partition or are compared, of the schema's id or text.
+    package var shared: Int64
+
+    /// Producers can invent types without end, and each commit repeats the forms. Further types are not checked.
+    static let countMax = 256
+}
+
 /// Gives keys with equal values the same bytes, whatever their schema id, format, order of fields or width of numbers.
 ///
 /// Keys of types with different names stay different. A key keeps its own bytes if it does not decode, or if two different
-/// keys could have the same columns. The result depends only on the key and its schema, and is never stored.
+/// keys could have the same columns. The bytes depend only on the key and its schema, and are never stored.
 package final class KeyValues {
-    /// How the keys of one type have begun. Partitioners hash these bytes too, so a second framing of a type moves its keys.
-    package struct Framing: Hashable, Sendable {
-        package let type: UInt64
-        let prefix: Int
-    }
-
-    package private(set) var framings: Set<Framing> = []
+    /// Those of the keys so far.
+    package private(set) var forms: [KeyForm] = []
+    private let partitionCount: Int
     private let plans: PlanCache<Plan>
     private var output: [UInt8] = []
 
@@ -48,7 +56,8 @@ package final class KeyValues {
     }
 
     /// - Parameter lookup: a `pending` schema counts as none.
-    package init(lookup: @escaping (SchemaFrame.Name) -> SchemaLookup) {
+    package init(partitionCount: Int, lookup: @escaping (SchemaFrame.Name) -> SchemaLookup) {
+        self.partitionCount = partitionCount
         self.plans = PlanCache<Plan>(
             readsInlineSchemas: true, lookup: { name in name.map(lookup) ?? SchemaLookup.bytes },
             make: { (schema: AnySchema, message: MessagePath) throws -> (plan: Plan, weight: Int) in
@@ -71,18 +80,14 @@ package final class KeyValues {
     /// Whether `output` has the key's value.
     private func decode(_ key: ByteSlice, named name: SchemaFrame.Name?) -> Bool {
         do {
-            guard let (plan, payload) = try self.plans.find(key, named: name), let parts = plan.parts else {
-                return false
-            }
+            guard let (plan, payload) = try self.plans.find(key, named: name) else { return false }
+            if !plan.isNoted { self.noteForm(of: plan, frame: key[0..<(payload.start - key.start)]) }
+            guard let parts = plan.parts else { return false }
             plan.rows.beginRow()
             defer { plan.rows.cancelRow() }
             var tally = RowTally(bytes: 0)
             _ = try plan.reader.read(payload, &tally)
             guard tally.reason == nil, !tally.needsRawValue else { return false }
-            if !plan.isNoted {
-                self.framings.insert(Framing(type: plan.type, prefix: key[0..<(payload.start - key.start)].hashValue))
-                plan.isNoted = true
-            }
             self.output.removeAll(keepingCapacity: true)
             self.append(word: plan.type)
             for part in parts where part.column.isSet { self.append(part) }
@@ -91,6 +96,16 @@ package final class KeyValues {
             // Keys of other serializers can begin like an id.
             return false
         }
+    }
+
+    /// - Parameter frame: the bytes before the payload.
+    private func noteForm(of plan: Plan, frame: ByteSlice) {
+        plan.isNoted = true
+        var shared = UInt64(frame.withUnsafeBytes { CRC32.checksum(of: $0) })
+        if self.partitionCount == 1, let parts = plan.parts { shared = parts.reduce(0) { $0 &+ $1.label } }
+        let type = Int64(bitPattern: plan.type &+ UInt64(self.partitionCount))
+        let form = KeyForm(type: type, shared: Int64(bitPattern: shared))
+        if self.forms.count < KeyForm.countMax, !self.forms.contains(form) { self.forms.append(form) }
     }
 
     /// A number is written in digits, so it stays the same key as a decimal or as a text.

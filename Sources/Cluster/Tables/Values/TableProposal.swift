@@ -10,12 +10,30 @@ package struct TableProposal: Equatable, Sendable {
     package var removed: [TableKey]
     /// The first `_kafka_error` of a round.
     package var firstError: String?
+    /// Those of the records of a round, in a keyed table.
+    package var keyForms: [KeyForm] = []
 
     package init(generation: Int64, ranges: [TableRange] = [], added: [TableFile] = [], removed: [TableKey] = []) {
         self.generation = generation
         self.ranges = ranges
         self.added = added
         self.removed = removed
+    }
+
+    /// The table's forms of keys with those of the proposal. Throws if a type would have two.
+    package func keyForms(after known: [KeyForm]) throws(TableRefusal) -> [KeyForm] {
+        // A custom partitioner may ignore the schema. Its table has a finding instead.
+        guard !self.ranges.contains(where: { $0.hasMovedKeys }) else { return known }
+        var forms = known
+        for form in self.keyForms where !forms.contains(form) {
+            guard !forms.contains(where: { $0.type == form.type }) else {
+                throw TableRefusal.unavailable(
+                    "the keys have another schema now, so their records would not replace the older rows; "
+                        + "write all rows again to a new topic, best with one partition")
+            }
+            if forms.count < KeyForm.countMax { forms.append(form) }
+        }
+        return forms
     }
 }
 

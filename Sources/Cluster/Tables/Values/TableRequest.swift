@@ -41,6 +41,7 @@ package struct TableState: Equatable, Sendable {
     package var positions: [PartitionIndex: TablePosition]
     /// The data and delete files that may concern the requested partitions, by key. Only partitions and offsets have statistics.
     package var files: [TableFile] = []
+    package var keyForms: [KeyForm] = []
 }
 
 /// Files whose remaining rows a broker writes again. Its proposal removes all of them.

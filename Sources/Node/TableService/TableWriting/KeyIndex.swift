@@ -16,7 +16,6 @@ final class KeyIndex: Sendable {
         var files: [TableKey: Hashes] = [:]
         /// The schemas with which the keys were hashed; nil for their bytes.
         var schemaIDs: [Int32]?
-        var framings: Set<KeyValues.Framing> = []
     }
 
     private struct State {
@@ -27,9 +26,6 @@ final class KeyIndex: Sendable {
     let hash: KeyHash
     private let rowCountMax: Int
     private let state = Mutex(State())
-
-    /// Of a partition. Producers can invent types without end.
-    private static let framingCountMax = 64
 
     init(hash: KeyHash, bytesMax: Int) {
         self.hash = hash
@@ -82,15 +78,6 @@ final class KeyIndex: Sendable {
                 state.rowCount -= hashes.count
             }
             state.partitions[partition]?.schemaIDs = schemaIDs
-        }
-    }
-
-    /// Adds the framings of a round. Returns whether the keys of one type have had several.
-    func add(_ framings: Set<KeyValues.Framing>, to partition: TopicIDPartition) -> Bool {
-        self.state.withLock { (state: inout State) -> Bool in
-            let all: Set<KeyValues.Framing> = framings.union(state.partitions[partition]?.framings ?? [])
-            if all.count <= Self.framingCountMax { state.partitions[partition]?.framings = all }
-            return Set(all.map { $0.type }).count < all.count
         }
     }
 

@@ -25,6 +25,8 @@ final class RoundDriver: @unchecked Sendable {
     private let schemas: TopicSchemas
     private let output: OutputFiles
     private let rows: RoundRows
+    /// Those of the committed table.
+    private let keyForms: [KeyForm]
     private var round: TranslationRound
     private var columns: TableColumns
     /// Empty during a read and a commit, which may wait for the store.
@@ -61,8 +63,10 @@ final class RoundDriver: @unchecked Sendable {
         schemas.awaitsCopies = table.hasRegistry && plan.isMirror && !plan.round.hasWaited
         let output = OutputFiles(of: job, generation: state.generation)
         let translator = try Self.translator(state.columns, table, schemas)
-        let decodesKeys: Bool = table.config.isKeyed && table.config.values != .bytes
-        let keyValues: KeyValues? = decodesKeys ? KeyValues(lookup: { schemas.findKey($0) }) : nil
+        var keyValues: KeyValues?
+        if table.config.isKeyed, table.config.values != .bytes {
+            keyValues = KeyValues(partitionCount: table.partitionCount) { schemas.findKey($0) }
+        }
         self.rows = RoundRows(
             plan.cursors, translator: translator, spec: state.spec,
             hash: table.config.isKeyed ? services.keys.hash : nil, keyValues: keyValues, output: output,
@@ -73,6 +77,7 @@ final class RoundDriver: @unchecked Sendable {
         self.schemas = schemas
         self.output = output
         self.columns = state.columns
+        self.keyForms = state.keyForms
         self.round = plan.round
     }
 
@@ -164,13 +169,16 @@ final class RoundDriver: @unchecked Sendable {
         if self.rows.cursors.count(where: \.isAtEnd) < wasAtEnd { self.round.noteShortened() }
         self.job.services.readBytes.increment(by: self.round.readBytes)
         let files = self.output.take()
-        let proposal = TableProposal(
+        var proposal = TableProposal(
             generation: self.output.generation, ranges: self.rows.ranges, added: files.map(\.file))
         guard !proposal.ranges.isEmpty else {
             precondition(files.isEmpty, "each row has moved a cursor")
             return self.end()
         }
-        self.job.put(files) {
+        proposal.keyForms = self.rows.keyValues?.forms ?? []
+        // The coordinator checks this too, but each of its refusals leaves files behind.
+        _ = try proposal.keyForms(after: self.keyForms)
+        self.job.put(files) { [proposal] in
             if self.rows.changes.isEmpty { self.propose(proposal) } else { self.deleteReplacedRows(of: proposal) }
         }
     }

@@ -52,6 +52,7 @@ final class RowDeletion: @unchecked Sendable {
         self.written = Dictionary(grouping: round.added) { $0.partition.kafkaPartition }
         self.completion = completion
         self.proposal = TableProposal(generation: round.generation)
+        self.proposal.keyForms = round.keyForms
         self.ranges = round.ranges[...]
         self.partition = TopicIDPartition(topicID: job.table.id, partition: 0)
     }
@@ -63,7 +64,7 @@ final class RowDeletion: @unchecked Sendable {
             try self.incomplete?.writeRest(to: self.output)
             self.incomplete = nil
             guard self.proposal.added.count + self.output.count < Self.fileCountMax, let range = self.ranges.popFirst()
-            else { return self.finish() }
+            else { return self.upload { self.completion(self.proposal) } }
             try self.begin(range)
         }
         let (file, keys) = (self.left.removeLast(), self.job.services.keys)
@@ -138,17 +139,6 @@ final class RowDeletion: @unchecked Sendable {
         } then: {
             try self.proceed()
         }
-    }
-
-    /// Another framing gives a key another partition, where its former row is out of reach.
-    private func finish() {
-        for index in self.proposal.ranges.indices where self.job.table.partitionCount > 1 {
-            let id = TopicIDPartition(topicID: self.job.table.id, partition: self.proposal.ranges[index].partition)
-            if self.job.services.keys.add(self.keyValues?.framings ?? [], to: id) {
-                self.proposal.ranges[index].hasMovedKeys = true
-            }
-        }
-        self.upload { self.completion(self.proposal) }
     }
 
     private func delete(_ rows: [Int], of file: TableFile) throws {

@@ -43,11 +43,13 @@ final class TopicSchemas {
         self.registry.versions(of: self.registry.resolve(self.keySubject, isReadable: self.isTrusted)).map(\.id)
     }
 
-    /// Many keys begin like an id by chance, such as small longs. So only the topic's subjects count, and no key waits for
-    /// a mirror.
+    /// Many keys begin like an id by chance, such as small longs. So only the subject of the keys counts, and no key waits
+    /// for a mirror.
     func findKey(_ name: SchemaFrame.Name) -> SchemaLookup {
-        if let key = self.key(of: name, near: self.keySubject) { return self.parse(key) }
-        return self.isCurrent ? .bytes : .pending
+        guard let key = self.key(of: name, near: self.keySubject),
+            self.registry.has(id: key.id, under: self.keySubject.in(key.context))
+        else { return self.isCurrent ? .bytes : .pending }
+        return self.parse(key)
     }
 
     /// - Parameter name: nil for a value that names no schema.

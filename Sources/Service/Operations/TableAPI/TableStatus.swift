@@ -146,10 +146,10 @@ package struct TableStatus: Sendable {
         if isRecent(summary.keysMovedAt) {
             values.append("may have two rows for a key")
             causes.append(
-                "The topic has grown, its keys have a new schema, or they are not where clients put them by default. "
+                "The topic has grown, or keys are not in the partitions that clients choose by default. "
                     + "Apus cannot tell a custom partitioner from keys that have moved.")
             remedies.append(
-                "If the partitions, the partitioner and the keys' schema have never changed, do nothing about the keys. Otherwise "
+                "If the topic has never grown and its partitioner has never changed, do nothing about the keys. Otherwise "
                     + "a tombstone in the old partition of a key deletes its old row; for a mirror, write it at the source."
             )
         }

@@ -7,7 +7,7 @@ struct KeyValuesTests {
     private typealias Sample = (format: SchemaFormat, schema: String, value: String)
 
     /// Each sample has its own schema id. The result numbers the different keys in the order of their first occurrence.
-    private func classes(_ samples: [Sample], others: [[UInt8]] = []) throws -> (numbers: [Int], framingCount: Int) {
+    private func classes(_ samples: [Sample], others: [[UInt8]] = [], partitionCount: Int = 1) throws -> (numbers: [Int], forms: [KeyForm]) {
         var schemas: [AnySchema] = []
         var keys: [[UInt8]] = []
         for sample in samples {
@@ -18,7 +18,7 @@ struct KeyValuesTests {
             schemas.append(schema)
         }
         let known: [AnySchema] = schemas
-        let values = KeyValues { (name: SchemaFrame.Name) -> SchemaLookup in
+        let values = KeyValues(partitionCount: partitionCount) { (name: SchemaFrame.Name) -> SchemaLookup in
             guard case .id(let id) = name, Int(id) < known.count else { return .bytes }
             return .schema(known[Int(id)])
         }
@@ -29,7 +29,7 @@ struct KeyValuesTests {
             if !found.contains(value) { found.append(value) }
             numbers.append(found.firstIndex(of: value) ?? -1)
         }
-        return (numbers, values.framings.count)
+        return (numbers, values.forms)
     }
 
     @Test("a key stays the same in another width, type, format or name of its only field") func equal() throws {
@@ -45,7 +45,30 @@ struct KeyValuesTests {
         let inline = "{'schema':{'type':'struct','fields':[{'type':'int32','field':'id'}],'name':'R'},'payload':"
         let found = try self.classes(samples, others: [TestTable.quoted(inline + "{'id':7}}")])
         #expect(found.numbers == [0, 0, 0, 0, 0, 0, 0])
-        #expect(found.framingCount == 7)
+        #expect(found.forms.count == 1)
+    }
+
+    @Test("a new schema gives keys another form if its id chooses the partition, or if their values cannot be compared")
+    func forms() throws {
+        func formCount(_ schemas: [String], _ values: [String], partitionCount: Int = 1) throws -> Int {
+            let samples: [Sample] = zip(schemas, values).map { (schema: String, value: String) in (.avro, schema, value) }
+            let forms: [KeyForm] = try self.classes(samples, partitionCount: partitionCount).forms
+            #expect(Set(forms.map(\.type)).count == 1)
+            return forms.count
+        }
+        let int = avroRecord(["id": "'int'"])
+        let sevens = ["{'id':7}", "{'id':7}"]
+        #expect(try formCount([int, avroRecord(["id": "'long'"])], sevens) == 1)
+        #expect(try formCount([int, avroRecord(["id": "'long'"])], sevens, partitionCount: 2) == 2)
+        #expect(try formCount([int, avroRecord(["id": "'double'"])], sevens) == 2)
+        #expect(try formCount([int, avroRecord(["id": "'int'", "b": "'int'"])], ["{'id':7}", "{'id':7,'b':1}"]) == 2)
+    }
+
+    @Test("the forms that tables have stored stay the same") func storedForms() throws {
+        let samples: [Sample] = [(.avro, avroRecord(["id": "'int'"]), "{'id':7}")]
+        let forms: [KeyForm] = try self.classes(samples).forms + self.classes(samples, partitionCount: 2).forms
+        #expect(forms.map(\.type) == [-5_808_500_798_060_870_858, -5_808_500_798_060_870_857])
+        #expect(forms.map(\.shared) == [8_887_361_494_029_938_390, 3_324_180_253])
     }
 
     @Test("fields are compared by name, and types with other names have other keys") func different() throws {
