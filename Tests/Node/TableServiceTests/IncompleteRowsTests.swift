@@ -73,6 +73,8 @@ import Wire
             #expect(buffer.columns[7].isSet(inRow: row) == hasError)
             found.append(hasError ? text + "!" : text)
         }
+        #expect(output.errorCount == found.count { $0.hasSuffix("!") })
+        #expect(output.firstError?.hasPrefix("Debezium did not send") == (output.errorCount > 0 ? true : nil))
         return found.sorted()
     }
 
@@ -82,8 +84,7 @@ import Wire
         let files = output.take()
         #expect(files.map(\.file.rowCount) == [1])
         #expect(try self.completed(rows, from: files) == ["1eb", "2-f!", "3g-!"])
-        #expect(rows.errorCount == 2)
-        #expect(rows.firstError != nil)
+        #expect(output.errorCount == 0)
     }
 
     @Test("a value comes from an earlier row group, and the round ends after one with omissions")
@@ -91,8 +92,6 @@ import Wire
         let (rows, output) = try self.round(["1ab", "1cd", "2ef", "1_g", "2__"], bytesMax: 1)
         #expect(rows.cursors[0].offset.rawValue == 4)
         #expect(try self.completed(rows, from: output.take()) == ["1cg"])
-        #expect(rows.errorCount == 0)
-        #expect(rows.firstError == nil)
     }
 
     @Test("a value comes from the committed row, unless the round has deleted it", arguments: [1, 1_000_000])

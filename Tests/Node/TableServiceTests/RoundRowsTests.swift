@@ -204,7 +204,10 @@ import Wire
         index.keep([older.file.key], of: partition, schemaIDs: [1])
         #expect(index.hashes(of: older.file.key, in: partition) == nil)
 
-        try output.delete(RowDeletion.union([0, 1], found), of: older.file, at: .directory)
+        let former = OutputFiles.Deletes(file: older.file.key, rows: [0, 1])
+        #expect(try output.delete([1], of: older.file, besides: former, at: .directory).isEmpty)
+        #expect(try output.delete([2, 3], of: older.file, besides: former, at: .directory).count == 2)
+        #expect(try output.delete(found, of: older.file, besides: former, at: .directory).count == 1)
         let deleted = try OutputFiles.deletedRows(in: output.take()[0].bytes, of: older.file)
         #expect(deleted == [0, 1, 3])
     }

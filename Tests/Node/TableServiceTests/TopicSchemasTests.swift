@@ -58,7 +58,9 @@ import Testing
         #expect(isPending && schemas.awaitsLatest)
     }
 
-    @Test("a key has only the schemas of the keys' subject", arguments: ["orders-key", "orders-value", "orders-shop.Order"])
+    @Test(
+        "a key has only the schemas of the keys' subject",
+        arguments: ["orders-key", "orders-value", "orders-shop.Order"])
     func keys(subject: String) throws {
         var registry = Registry()
         let stored = StoredSchema(format: .avro, text: #""int""#)

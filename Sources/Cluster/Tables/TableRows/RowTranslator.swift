@@ -25,8 +25,6 @@ package final class RowTranslator {
     package private(set) var skippedTruncations: Set<Int> = []
     /// The rows that lack unchanged values.
     package private(set) var omissions: [Int: Omission] = [:]
-    /// The number of rows with `_kafka_error`.
-    package private(set) var errorCount = 0
     private let columns: TableColumns
     private let kafka: KafkaColumns
     private let mode: Mode
@@ -118,7 +116,6 @@ package final class RowTranslator {
         self.truncation = nil
         self.skippedTruncations = []
         self.omissions = [:]
-        self.errorCount = 0
         self.cancelledBytes = 0
         self.estimatedBytes = 0
     }
@@ -178,7 +175,7 @@ package final class RowTranslator {
         if let decodedKey { self.estimatedBytes += self.setDecodedKey(decodedKey, after: tally.bytes) }
         if tally.reason != nil { tally.needsRawValue = true }
         self.estimatedBytes += tally.bytes + (tally.reason?.utf8.count ?? 0)
-        if self.kafka.setPlace(of: record, partition, epoch, error: tally.reason) { self.errorCount += 1 }
+        self.kafka.setPlace(of: record, partition, epoch, error: tally.reason)
         do {
             if let key = record.key, key.count <= Self.recordBytesMax { try self.kafka.set(key: key) }
             if size <= Self.recordBytesMax { try self.kafka.setContent(of: record, withValue: tally.needsRawValue) }

@@ -76,6 +76,7 @@ package struct TranslationRound: Sendable {
     /// Twice the longest pause between two copies of a mirror's schemas. After it, the waiting records become rows
     /// with only their bytes, so that a schema that never comes cannot stop the table.
     private static let schemaWaitTime = Interval.seconds(60)
+    private static let disabledCause = "a leader of the topic lacks apus.schema.registry.enable=true"
 
     package init(topic: String, hasRegistry: Bool, schemaWait: SchemaWait?, now: Instant) {
         self.topic = topic
@@ -141,7 +142,7 @@ package struct TranslationRound: Sendable {
             self.hasMore = true
             return .commit
         case .translated(.needsSchema, _) where !self.hasRegistry:
-            return self.leavePartition("a leader of the topic lacks apus.schema.registry.enable=true", cursors)
+            return self.leavePartition(Self.disabledCause, cursors)
         case .translated(.needsSchema, awaitsLatest: true):
             let remedy = "register one, or remove apus.table.values=latest"
             return self.leavePartition("the subject \(self.topic)-value has no schema; \(remedy)", cursors)
@@ -154,7 +155,7 @@ package struct TranslationRound: Sendable {
             self.hasReadRegistry = true
             return .translate(index: self.index)
         case .registryAbsent(let absence):
-            self.cause = "the schema registry does not respond: \(absence)"
+            self.cause = self.hasRegistry ? "the schema registry does not respond: \(absence)" : Self.disabledCause
             return .commit
         case .translated(.needsColumns(let shape), _): return .addColumns(shape)
         case .columnsUnchanged: return self.leavePartition("the coordinator has added no columns for \(place)", cursors)

@@ -11,8 +11,6 @@ final class FileMerge: @unchecked Sendable {
     private let buffer: RowBuffer
     private let output: OutputFiles
     private var left: ArraySlice<TableFile>
-    /// The deleted rows of the file that is read next.
-    private var deleted: [Int] = []
 
     /// Leaves room for one more row group of a round within 32 MiB.
     private static let groupBytesMin = 12 << 20
@@ -36,22 +34,14 @@ final class FileMerge: @unchecked Sendable {
 
     private func proceed() throws {
         guard let file = self.left.popFirst() else { return try self.finish() }
-        self.deleted = []
-        guard let deletes = self.merge.files.first(where: { $0.referencedFile == file.key }) else {
-            return self.copy(file)
-        }
-        self.job.get(deletes.key) { bytes in
-            self.deleted = try OutputFiles.deletedRows(in: bytes, of: file)
-        } then: {
-            self.copy(file)
-        }
+        self.job.getDeletes(of: file, among: self.merge.files) { self.copy(file, without: $0.rows) }
     }
 
-    private func copy(_ file: TableFile) {
+    private func copy(_ file: TableFile, without deleted: [Int]) {
         self.job.get(file.key) { bytes in
             let reader = try ParquetReader(bytes)
             for group in 0..<reader.groupCount where !self.job.isCancelled {
-                try reader.read(group: group, into: self.buffer, without: self.deleted)
+                try reader.read(group: group, into: self.buffer, without: deleted)
                 if self.buffer.byteCount >= Self.groupBytesMin { try self.flush() }
             }
         } then: {

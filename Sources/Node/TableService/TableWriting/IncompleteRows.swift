@@ -23,10 +23,6 @@ final class IncompleteRows {
         var isOpen = true
     }
 
-    /// The rows that were written with the error of their omission.
-    private(set) var errorCount = 0
-    /// The start of the first of these errors.
-    private(set) var firstError: String?
     private let buffer: RowBuffer
     private let omissions: [Int: RowTranslator.Omission]
     private let partition: TablePartition
@@ -105,11 +101,6 @@ final class IncompleteRows {
             let isComplete: Bool = entry.omission.columns.allSatisfy { (id: Int32) -> Bool in
                 guard let found = source(of: id) else { return false }
                 return found.buffer.column(id: id)?.isSet(inRow: found.row) == true
-            }
-            if !isComplete, !entry.omission.notes.isEmpty {
-                self.errorCount += 1
-                let error = self.buffer.column(id: KafkaColumn.error.rawValue)?.bytes(row: entry.row)
-                if self.firstError == nil { self.firstError = error.map(RoundRows.start(ofError:)) }
             }
             rows.appendRow { (id: Int32) -> (buffer: RowBuffer, row: Int)? in
                 isComplete && entry.omission.notes.contains(id) ? nil : source(of: id)

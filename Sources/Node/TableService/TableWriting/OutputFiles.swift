@@ -15,6 +15,16 @@ final class OutputFiles {
         let row: Int
     }
 
+    /// The delete file of a committed data file, and its rows in ascending order.
+    struct Deletes: Sendable {
+        var file: TableKey?
+        var rows: [Int] = []
+    }
+
+    /// The rows with `_kafka_error` that were written.
+    private(set) var errorCount = 0
+    /// The start of the first of these errors.
+    private(set) var firstError: String?
     private let table: KafkaUUID
     let generation: Int64
     private let isUpgraded: Bool
@@ -28,6 +38,8 @@ final class OutputFiles {
     static let openCountMax = 100
     /// Each row of a delete file repeats the path of the data file until it is compressed.
     private static let deletesPerGroup = 32_768
+    /// Each commit repeats the first error.
+    private static let errorBytesMax = 500
 
     init(table: KafkaUUID, generation: Int64, isUpgraded: Bool = true, seed: UInt64) {
         self.table = table
@@ -53,6 +65,7 @@ final class OutputFiles {
     /// Adds a row group to the file of a table partition, and returns where it begins. There must be a row.
     @discardableResult
     func write(_ buffer: RowBuffer, rows: [Int]? = nil, to partition: TablePartition) throws -> Place {
+        self.noteErrors(in: buffer, rows: rows)
         let found = self.open.first { $0.partition == partition }
         if let found, found.writer.byteCount + buffer.byteCount <= Self.fileBytesMax {
             let place = Place(file: found.key, row: found.writer.rowCount)
@@ -64,6 +77,19 @@ final class OutputFiles {
         try writer.write(buffer, rows: rows)
         self.open.append((partition, key, writer))
         return Place(file: key, row: 0)
+    }
+
+    /// Deletes more rows of a committed data file, and returns the files that leave the table.
+    func delete(_ rows: [Int], of file: TableFile, besides former: Deletes, at location: TableLocation) throws
+        -> [TableKey]
+    {
+        var all: [Int] = []
+        for row in (former.rows + rows).sorted() where row != all.last { all.append(row) }
+        guard all.count > former.rows.count else { return [] }
+        let replaced: [TableKey] = former.file.map { [$0] } ?? []
+        guard Int64(all.count) < file.rowCount else { return replaced + [file.key] }
+        try self.delete(all, of: file, at: location)
+        return replaced
     }
 
     /// Writes the delete file of a data file. The rows ascend.
@@ -119,6 +145,15 @@ final class OutputFiles {
     func take() -> [Finished] {
         self.close()
         return exchange(&self.finished, with: [])
+    }
+
+    private func noteErrors(in buffer: RowBuffer, rows: [Int]?) {
+        guard let errors = buffer.column(id: KafkaColumn.error.rawValue), !errors.isEmpty else { return }
+        let texts = (rows ?? Array(0..<buffer.rowCount)).compactMap {
+            errors.bytes(row: $0)?.prefix(Self.errorBytesMax)
+        }
+        self.errorCount += texts.count
+        if self.firstError == nil { self.firstError = texts.first.map { String(decoding: $0, as: UTF8.self) } }
     }
 
     private func newKey(_ kind: TableKey.Kind) -> TableKey {

@@ -201,9 +201,9 @@ final class RoundDriver: @unchecked Sendable {
 
     private func propose(_ proposal: TableProposal) {
         var complete = proposal
-        complete.firstError = self.rows.firstError
+        complete.firstError = self.output.firstError
         self.job.propose(complete) {
-            self.job.services.errorRows.increment(by: self.rows.errorCount)
+            self.job.services.errorRows.increment(by: self.output.errorCount)
             self.job.services.records.increment(by: self.rows.recordCount)
             for range in proposal.ranges { self.warnOfLosses(in: range) }
             self.end()

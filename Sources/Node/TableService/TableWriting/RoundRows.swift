@@ -13,10 +13,6 @@ final class RoundRows {
     /// The round takes no more records.
     private(set) var isFull = false
     private(set) var recordCount = 0
-    /// The rows with `_kafka_error`, without those of `IncompleteRows`.
-    private var flushedErrorCount = 0
-    /// The start of the first of these errors.
-    private var firstFlushedError: String?
     private let output: OutputFiles
     private let hash: KeyHash?
     /// Nil if keys are compared by their bytes.
@@ -36,8 +32,6 @@ final class RoundRows {
     private static let fileBytesMax = 24 << 20
     private static let groupCountMax = 16
     private static let keyCountMax = 500_000
-    /// Each commit repeats the first error.
-    private static let errorBytesMax = 500
     /// Growth moves at least half of all keys, so a sample of each row group finds it.
     private static let sampleCount = 64
     /// The table partitions of a row group. With fewer, a table with some hundred buckets would get a few rows in each commit.
@@ -55,21 +49,6 @@ final class RoundRows {
         self.hash = hash
         self.keyValues = keyValues
         self.output = output
-    }
-
-    /// The rows with `_kafka_error`.
-    var errorCount: Int {
-        self.changes.values.reduce(self.flushedErrorCount) { $0 + ($1.incomplete?.errorCount ?? 0) }
-    }
-
-    /// The start of the first error, also of an incomplete row that was written.
-    var firstError: String? {
-        self.firstFlushedError
-            ?? self.changes.keys.sorted().compactMap { self.changes[$0]?.incomplete?.firstError }.first
-    }
-
-    static func start(ofError bytes: UnsafeRawBufferPointer) -> String {
-        String(decoding: bytes.prefix(Self.errorBytesMax), as: UTF8.self)
     }
 
     /// What the files cover after `flush`. A truncation without effect counts as skipped, which raises a finding.
@@ -197,13 +176,6 @@ final class RoundRows {
         }
         for part in parts {
             self.recordCount += part.rows.count
-            if self.translator.errorCount > 0 {
-                let errors = part.rows.compactMap { (row: Int) -> UnsafeRawBufferPointer? in
-                    omissions[row]?.notes.isEmpty == false ? nil : self.column(.error).bytes(row: row)
-                }
-                self.flushedErrorCount += errors.count
-                if self.firstFlushedError == nil { self.firstFlushedError = errors.first.map(Self.start(ofError:)) }
-            }
             guard let hash = self.hash else {
                 try self.output.write(buffer, rows: part.rows, to: part.partition)
                 continue

@@ -72,12 +72,12 @@ final class RowDeletion: @unchecked Sendable {
         self.hashes = []
         if let hashes = keys.hashes(of: file.key, in: self.partition) {
             self.search(hashes, from: 0)
-            return try self.searched(file)
+            return self.searched(file)
         }
         self.job.get(file.key) { bytes in
             try keys.read(bytes, of: file, in: self.partition, by: self.keyValues) { self.search($0, from: $1) }
         } then: {
-            try self.searched(file)
+            self.searched(file)
         }
     }
 
@@ -106,64 +106,31 @@ final class RowDeletion: @unchecked Sendable {
         if self.incomplete != nil { for row in rows { self.hashes.append(hashes[row - firstRow]) } }
     }
 
-    private func searched(_ file: TableFile) throws {
-        let files = self.committed[self.partition.partition] ?? []
-        guard !self.rows.isEmpty, let former = files.first(where: { $0.referencedFile == file.key }) else {
-            self.noteFormerRows(in: file, without: [])
-            if !self.rows.isEmpty { try self.delete(self.rows, of: file) }
-            return self.job.run { try self.proceed() }
-        }
-        self.job.get(former.key) { bytes in
-            let before = try OutputFiles.deletedRows(in: bytes, of: file)
-            self.noteFormerRows(in: file, without: before)
-            let all = Self.union(before, self.rows)
-            guard all.count > before.count else { return }
-            self.proposal.removed.append(former.key)
-            try self.delete(all, of: file)
-        } then: {
+    private func searched(_ file: TableFile) {
+        guard !self.rows.isEmpty else { return self.job.run { try self.proceed() } }
+        self.job.getDeletes(of: file, among: self.committed[self.partition.partition] ?? []) { former in
+            if let incomplete = self.incomplete {
+                let gone = Set(former.rows)
+                for (row, hash) in zip(self.rows, self.hashes) where !gone.contains(row) {
+                    incomplete.noteCommitted(OutputFiles.Place(file: file.key, row: row), of: hash)
+                }
+            }
+            self.proposal.removed += try self.output.delete(self.rows, of: file, besides: former, at: self.location)
             try self.proceed()
-        }
-    }
-
-    private func noteFormerRows(in file: TableFile, without deleted: [Int]) {
-        guard let incomplete = self.incomplete else { return }
-        let gone = Set(deleted)
-        for (row, hash) in zip(self.rows, self.hashes) where !gone.contains(row) {
-            incomplete.noteCommitted(OutputFiles.Place(file: file.key, row: row), of: hash)
         }
     }
 
     private func complete(from file: TableKey) {
         self.job.get(file) { bytes in
             try self.incomplete?.write(from: bytes, of: file, to: self.output)
-        } then: {
+        } then: { _ in
             try self.proceed()
         }
-    }
-
-    private func delete(_ rows: [Int], of file: TableFile) throws {
-        guard Int64(rows.count) < file.rowCount else { return self.proposal.removed.append(file.key) }
-        try self.output.delete(rows, of: file, at: self.location)
     }
 
     private func upload(then next: @escaping TableJob.Step) {
         let files = self.output.take()
         self.proposal.added += files.map(\.file)
         self.job.put(files, then: next)
-    }
-
-    /// Both arguments and the result are in ascending order.
-    static func union(_ first: [Int], _ second: [Int]) -> [Int] {
-        var all: [Int] = []
-        var index = 0
-        for row in second {
-            while index < first.count, first[index] <= row {
-                if first[index] < row { all.append(first[index]) }
-                index += 1
-            }
-            all.append(row)
-        }
-        all.append(contentsOf: first[index...])
-        return all
     }
 }

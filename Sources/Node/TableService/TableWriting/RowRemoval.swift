@@ -15,8 +15,6 @@ final class RowRemoval: @unchecked Sendable {
     private var proposal: TableProposal
     /// The data files that were not searched yet.
     private var left: [TableFile]
-    /// The rows of the current file that go.
-    private var rows: [Int] = []
 
     /// - Parameter cursors: each has a cut.
     static func start(_ job: TableJob, cursors: [PartitionCursor]) {
@@ -67,30 +65,15 @@ final class RowRemoval: @unchecked Sendable {
     private func proceed() {
         guard let file = self.left.popLast() else { return self.finish() }
         self.job.get(file.key) { bytes in
-            self.rows = try Self.rows(in: bytes, removedBy: self.cuts)
-        } then: {
-            try self.searched(file)
+            try Self.rows(in: bytes, removedBy: self.cuts)
+        } then: { (rows: [Int]) in
+            guard !rows.isEmpty else { return self.proceed() }
+            self.job.getDeletes(of: file, among: self.state.files) { former in
+                self.proposal.removed += try self.output.delete(
+                    rows, of: file, besides: former, at: self.state.location)
+                self.proceed()
+            }
         }
-    }
-
-    private func searched(_ file: TableFile) throws {
-        guard !self.rows.isEmpty else { return self.proceed() }
-        guard let former = self.state.files.first(where: { $0.referencedFile == file.key }) else {
-            try self.delete(self.rows, of: file)
-            return self.proceed()
-        }
-        self.job.get(former.key) { bytes in
-            let before = try OutputFiles.deletedRows(in: bytes, of: file)
-            self.proposal.removed.append(former.key)
-            try self.delete(RowDeletion.union(before, self.rows), of: file)
-        } then: {
-            self.proceed()
-        }
-    }
-
-    private func delete(_ rows: [Int], of file: TableFile) throws {
-        guard Int64(rows.count) < file.rowCount else { return self.proposal.removed.append(file.key) }
-        try self.output.delete(rows, of: file, at: self.state.location)
     }
 
     private func finish() {

@@ -126,20 +126,33 @@ final class TableJob: Sendable {
         self.end(.failed, cause: isStale ? nil : "\(error)")
     }
 
-    /// Downloads a file of the table. `take` must not ask for a step, because `next` follows it.
-    func get(_ key: TableKey, take: @escaping @Sendable (ByteSlice) throws -> Void, then next: @escaping Step) {
+    /// Downloads a file of the table, and passes the result of `take` to `next`. `take` must not ask for a step.
+    func get<Value>(
+        _ key: TableKey, take: @escaping @Sendable (ByteSlice) throws -> Value,
+        then next: @escaping @Sendable (Value) throws -> Void
+    ) {
         self.noteRequest()
         self.services.tier.objects.get(key.description, lane: .tables, for: self.scope) { bytes in
             self.run {
                 guard let bytes else { throw TableWait("the object store lacks \(key); restore it from a copy") }
-                do {
-                    try take(bytes)
-                } catch {
-                    throw TableWait("\(key) cannot be read: \(error)")
-                }
-                try next()
+                let value: Value
+                do { value = try take(bytes) } catch { throw TableWait("\(key) cannot be read: \(error)") }
+                try next(value)
             }
         }
+    }
+
+    /// Downloads the delete file of a data file, if `files` has one.
+    func getDeletes(
+        of file: TableFile, among files: [TableFile],
+        then next: @escaping @Sendable (OutputFiles.Deletes) throws -> Void
+    ) {
+        guard let key = files.first(where: { $0.referencedFile == file.key })?.key else {
+            return self.run { try next(OutputFiles.Deletes()) }
+        }
+        self.get(
+            key, take: { OutputFiles.Deletes(file: key, rows: try OutputFiles.deletedRows(in: $0, of: file)) },
+            then: next)
     }
 
     /// The files survive the loss of all brokers when `next` runs. Until a commit names them, they are orphans.

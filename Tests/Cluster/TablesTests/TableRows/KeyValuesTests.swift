@@ -7,7 +7,9 @@ struct KeyValuesTests {
     private typealias Sample = (format: SchemaFormat, schema: String, value: String)
 
     /// Each sample has its own schema id. The result numbers the different keys in the order of their first occurrence.
-    private func classes(_ samples: [Sample], others: [[UInt8]] = [], partitionCount: Int = 1) throws -> (numbers: [Int], forms: [KeyForm]) {
+    private func classes(_ samples: [Sample], others: [[UInt8]] = [], partitionCount: Int = 1) throws -> (
+        numbers: [Int], forms: [KeyForm]
+    ) {
         var schemas: [AnySchema] = []
         var keys: [[UInt8]] = []
         for sample in samples {
@@ -51,7 +53,8 @@ struct KeyValuesTests {
     @Test("a new schema gives keys another form if its id chooses the partition, or if their values cannot be compared")
     func forms() throws {
         func formCount(_ schemas: [String], _ values: [String], partitionCount: Int = 1) throws -> Int {
-            let samples: [Sample] = zip(schemas, values).map { (schema: String, value: String) in (.avro, schema, value) }
+            let samples: [Sample] = zip(schemas, values).map { (schema: String, value: String) in (.avro, schema, value)
+            }
             let forms: [KeyForm] = try self.classes(samples, partitionCount: partitionCount).forms
             #expect(Set(forms.map(\.type)).count == 1)
             return forms.count

@@ -147,6 +147,10 @@ final class TestTable {
     }
 }
 
+extension RowTranslator {
+    var errorCount: Int { self.rows.texts(.error).count { $0 != "-" } }
+}
+
 extension RowBuffer {
     /// The values of a column of strings or bytes, with `-` for null.
     func texts(_ column: KafkaColumn) -> [String] {

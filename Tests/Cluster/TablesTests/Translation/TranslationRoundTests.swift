@@ -102,6 +102,12 @@ struct TranslationRoundTests {
         }
     }
 
+    @Test("a leader without the registry names the config, also if it needs only the schemas of keys") func disabled() {
+        var bench = Bench(hasRegistry: false)
+        bench.expect(.registryAbsent("it has no leader"), .commit)
+        #expect(bench.round.cause?.hasSuffix("apus.schema.registry.enable=true") == true)
+    }
+
     @Test("a chunk is translated further when its schema and its columns are there") func resumes() {
         var bench = Bench()
         bench.expect(.translated(.needsSchema), .readRegistry)

@@ -35,6 +35,9 @@ package final class Column {
     /// Whether the current parent has a value in this column.
     package var isSet: Bool { self.own.isCurrent }
 
+    /// Whether all rows are null.
+    package var isEmpty: Bool { self.own.count == 0 }
+
     /// Sets a boolean.
     package func setBoolean(_ value: Bool) {
         self.begin(.boolean)

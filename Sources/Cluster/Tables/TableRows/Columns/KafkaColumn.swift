@@ -51,18 +51,17 @@ final class KafkaColumns {
         self.raw = column(.raw)
     }
 
-    /// Sets what every row has, and returns whether the row has an error.
-    func setPlace(of record: Record, _ partition: PartitionIndex, _ epoch: LeaderEpoch, error: String?) -> Bool {
+    /// Sets what every row has, and the error.
+    func setPlace(of record: Record, _ partition: PartitionIndex, _ epoch: LeaderEpoch, error: String?) {
         self.partition.setInt(partition.rawValue)
         self.offset.setLong(record.offset.rawValue)
         self.epoch.setInt(epoch.rawValue)
         self.headers.open()
         let (microseconds, overflows) = record.timestamp.rawValue.multipliedReportingOverflow(by: 1000)
         if !overflows, record.timestamp != Timestamp.none { self.timestamp.setLong(microseconds) }
-        guard error != nil || overflows else { return false }
+        guard error != nil || overflows else { return }
         self.error.setString(
             error ?? "the record's timestamp \(record.timestamp.rawValue) does not fit into 64 bits as microseconds")
-        return true
     }
 
     func set(key: ByteSlice) throws { try self.key.set(key) }
