@@ -34,7 +34,7 @@ enum TableReader {
     /// Translates the payloads with each schema in turn, as the schemas of one table.
     static func translate(_ payloads: [[UInt8]], with schemas: [AnySchema]) {
         Self.required {
-            for mode in [RowTranslator.Mode.append, .debezium] {
+            for mode in [TableConfig.Mode.append, .debezium] {
                 var columns = TableColumns()
                 for schema in schemas {
                     let file = try Self.file(of: Self.rows(of: payloads, schema, mode, &columns).rows)
@@ -66,7 +66,7 @@ enum TableReader {
     }
 
     private static func rows(
-        of payloads: [[UInt8]], _ schema: AnySchema, _ mode: RowTranslator.Mode, _ columns: inout TableColumns
+        of payloads: [[UInt8]], _ schema: AnySchema, _ mode: TableConfig.Mode, _ columns: inout TableColumns
     ) throws -> (rows: RowBuffer, shape: [UInt8]) {
         let scratch = CompressionScratch()
         var builder = RecordBatchBuilder(RecordBatchBuilder.Options())

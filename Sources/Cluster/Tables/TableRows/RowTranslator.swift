@@ -27,7 +27,7 @@ package final class RowTranslator {
     package private(set) var omissions: [Int: Omission] = [:]
     private let columns: TableColumns
     private let kafka: KafkaColumns
-    private let mode: Mode
+    private let mode: TableConfig.Mode
     private let hasOnePartition: Bool
     private let values: TableConfig.Values
     private let bytesMax: Int
@@ -44,8 +44,6 @@ package final class RowTranslator {
     /// Of the key, the value and the headers together. A row can have its value twice, and must fit into a file.
     private static let recordBytesMax = 16 << 20
     private static let nullPayload = ByteSlice(Array("null".utf8))
-
-    package enum Mode: Sendable { case append, upsert, debezium }
 
     /// The columns of a row for which Debezium has sent its placeholder. They are null, and the key's former row has them.
     package struct Omission: Hashable, Sendable {
@@ -76,7 +74,8 @@ package final class RowTranslator {
     ///   - lookup: gets nil for a value that names no schema. Its results are cached, except `pending`.
     ///   - keyLookup: the same for a key that names a schema.
     package init(
-        columns: TableColumns, mode: Mode, values: TableConfig.Values, bytesMax: Int, hasOnePartition: Bool = false,
+        columns: TableColumns, mode: TableConfig.Mode, values: TableConfig.Values, bytesMax: Int,
+        hasOnePartition: Bool = false,
         placeholder: String? = nil, lookup: @escaping (SchemaFrame.Name?) -> SchemaLookup,
         keyLookup: @escaping (SchemaFrame.Name) -> SchemaLookup = { _ in .bytes }
     ) throws(ParquetError) {

@@ -84,14 +84,8 @@ final class RoundDriver: @unchecked Sendable {
     private static func translator(_ columns: TableColumns, _ table: TableJob.Table, _ schemas: TopicSchemas) throws
         -> RowTranslator
     {
-        let mode: RowTranslator.Mode =
-            switch table.config.mode {
-            case .off, .append: .append
-            case .upsert: .upsert
-            case .debezium: .debezium
-            }
-        return try RowTranslator(
-            columns: columns, mode: mode, values: table.config.values, bytesMax: RoundRows.groupBytesMax,
+        try RowTranslator(
+            columns: columns, mode: table.config.mode, values: table.config.values, bytesMax: RoundRows.groupBytesMax,
             hasOnePartition: table.partitionCount == 1, placeholder: table.config.placeholder,
             lookup: { schemas.find($0) }, keyLookup: { schemas.findKey($0) })
     }

@@ -22,9 +22,7 @@ final class RowDeletion: @unchecked Sendable {
     private var partition: TopicIDPartition
     private var left: [TableFile] = []
     /// The rows of the current file with a changed key.
-    private var rows: [Int] = []
-    /// Their hashes, if the partition has `incomplete` rows.
-    private var hashes: KeyIndex.Hashes = []
+    private var found: [(row: Int, key: KeyHash.Value)] = []
     /// Those of the current partition, until they are written.
     private var incomplete: IncompleteRows?
 
@@ -68,8 +66,7 @@ final class RowDeletion: @unchecked Sendable {
             try self.begin(range)
         }
         let (file, keys) = (self.left.removeLast(), self.job.services.keys)
-        self.rows = []
-        self.hashes = []
+        self.found = []
         if let hashes = keys.hashes(of: file.key, in: self.partition) {
             self.search(hashes, from: 0)
             return self.searched(file)
@@ -102,20 +99,20 @@ final class RowDeletion: @unchecked Sendable {
 
     private func search(_ hashes: KeyIndex.Hashes, from firstRow: Int) {
         let rows: [Int] = self.changes[self.partition.partition]?.rows(among: hashes, from: firstRow) ?? []
-        self.rows += rows
-        if self.incomplete != nil { for row in rows { self.hashes.append(hashes[row - firstRow]) } }
+        for row in rows { self.found.append((row, hashes[row - firstRow])) }
     }
 
     private func searched(_ file: TableFile) {
-        guard !self.rows.isEmpty else { return self.job.run { try self.proceed() } }
+        guard !self.found.isEmpty else { return self.job.run { try self.proceed() } }
         self.job.getDeletes(of: file, among: self.committed[self.partition.partition] ?? []) { former in
             if let incomplete = self.incomplete {
                 let gone = Set(former.rows)
-                for (row, hash) in zip(self.rows, self.hashes) where !gone.contains(row) {
-                    incomplete.noteCommitted(OutputFiles.Place(file: file.key, row: row), of: hash)
+                for (row, key) in self.found where !gone.contains(row) {
+                    incomplete.noteCommitted(OutputFiles.Place(file: file.key, row: row), of: key)
                 }
             }
-            self.proposal.removed += try self.output.delete(self.rows, of: file, besides: former, at: self.location)
+            self.proposal.removed += try self.output.delete(
+                self.found.map(\.row), of: file, besides: former, at: self.location)
             try self.proceed()
         }
     }

@@ -1,4 +1,5 @@
 import Core
+import Metadata
 import Schemas
 import Tables
 import Testing

@@ -7,7 +7,7 @@ import Wire
 
 /// Plays the registry, the leader and the coordinator. Schemas and values have single quotes in place of double quotes.
 final class TestTable {
-    var mode = RowTranslator.Mode.append
+    var mode = TableConfig.Mode.append
     var values = TableConfig.Values.registry
     var hasOnePartition = false
     var placeholder: String?

@@ -1,3 +1,4 @@
+import Metadata
 import Schemas
 import Tables
 import Testing

@@ -14,12 +14,8 @@ final class AvroRow {
         self.isBareBytes = schema.isBareBytes
     }
 
-    func read(_ payload: ByteSlice, root: Step, _ tally: inout RowTally) throws {
-        if self.isBareBytes { return try self.whole(Self.withLength(payload), root: root, &tally) }
-        try self.whole(payload, root: root, &tally)
-    }
-
-    private func whole(_ payload: ByteSlice, root: Step, _ tally: inout RowTally) throws {
+    func read(_ bytes: ByteSlice, root: Step, _ tally: inout RowTally) throws {
+        let payload: ByteSlice = self.isBareBytes ? Self.withLength(bytes) : bytes
         defer { withExtendedLifetime(payload) {} }
         var reader = PayloadReader(UnsafeRawBufferPointer(start: payload.pointer, count: payload.count))
         try self.value(root, &reader, &tally)
