@@ -1,4 +1,5 @@
 package import Core
+package import Metadata
 
 /// Decides when a broker works on which of its tables. The table that has waited longest goes first.
 ///
@@ -34,6 +35,7 @@ package struct TranslationSchedule: Sendable {
         var caughtUpAt: Instant
         var roundCause: String?
         var mergeCause: String?
+        var rebuiltKey: String?
     }
 
     private let runningMax: Int
@@ -56,6 +58,13 @@ package struct TranslationSchedule: Sendable {
     package mutating func lead(_ topic: TopicID, lag: Interval, now: Instant) {
         let caughtUpAt = self.tables[topic]?.caughtUpAt ?? now
         self.tables[topic] = Table(lag: lag, dueAt: now, roundAt: now, mergesUntil: now, caughtUpAt: caughtUpAt)
+    }
+
+    /// The commit `key` of a rebuild has nothing from this broker, so the pause and the cause of its last round are outdated.
+    package mutating func noteRebuild(of topic: TopicID, key: String, now: Instant) {
+        guard let table = self.tables[topic], table.runningSince == nil, table.rebuiltKey != key else { return }
+        self.lead(topic, lag: table.lag, now: now)
+        self.tables[topic]?.rebuiltKey = key
     }
 
     /// The broker has no more work on the table. Its running job was cancelled.
@@ -97,11 +106,12 @@ package struct TranslationSchedule: Sendable {
     }
 
     /// The state of a table whose positions are `lagRecords` offsets behind the logs.
-    package mutating func progress(of topic: TopicID, lagRecords: Int64, now: Instant) -> TableProgress? {
+    package mutating func progress(of topic: TopicID, lagRecords: Int64, now: Instant) -> TableReport? {
         if lagRecords == 0 { self.tables[topic]?.caughtUpAt = now }
         guard let table = self.tables[topic] else { return nil }
-        return TableProgress(
-            lagRecords: lagRecords, lag: now - table.caughtUpAt, cause: table.roundCause ?? table.mergeCause)
+        return TableReport(
+            topic: topic, lagRecords: lagRecords, lag: now - table.caughtUpAt,
+            cause: table.roundCause ?? table.mergeCause)
     }
 
     private var first: (dueAt: Instant, topic: TopicID)? {

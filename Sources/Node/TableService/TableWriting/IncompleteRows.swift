@@ -23,6 +23,8 @@ final class IncompleteRows {
         var isOpen = true
     }
 
+    /// Whether a row was written without one of its unchanged values.
+    private(set) var lacksValues = false
     private let buffer: RowBuffer
     private let omissions: [Int: RowTranslator.Omission]
     private let partition: TablePartition
@@ -102,6 +104,7 @@ final class IncompleteRows {
                 guard let found = source(of: id) else { return false }
                 return found.buffer.column(id: id)?.isSet(inRow: found.row) == true
             }
+            if !isComplete { self.lacksValues = true }
             rows.appendRow { (id: Int32) -> (buffer: RowBuffer, row: Int)? in
                 isComplete && entry.omission.notes.contains(id) ? nil : source(of: id)
             }

@@ -65,7 +65,9 @@ enum TablesCommand {
 
     private static func rebuild(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         _ = try self.request("POST", "/rebuild", body: ["force": JSONValue.boolean(parsed.has("--yes"))], parsed)
-        return try self.describe(parsed, terminal)
+        let line = "The rebuild has begun. 'apus tables describe' shows its progress."
+        APIView(try self.request("GET", "", body: nil, parsed)).print(lines: [line], parsed, terminal)
+        return 0
     }
 
     /// Calls a route below the table that `--topic` names.
@@ -110,10 +112,7 @@ enum TablesCommand {
         AdminOutput.counted(Int(digits) ?? 0, noun)
     }
 
-    private static func size(of table: JSONValue) -> String {
-        let bytes: Int64 = Int64(table.shown("bytes")) ?? 0
-        return Wording.bytes(bytes)
-    }
+    private static func size(of table: JSONValue) -> String { Wording.bytes(Int64(table.shown("bytes")) ?? 0) }
 
     private static func notes(of table: JSONValue) -> [String] {
         var notes: [String] = [table.shown("cause"), table.shown("remark")].filter { !$0.isEmpty }

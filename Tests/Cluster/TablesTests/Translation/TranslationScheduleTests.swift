@@ -1,4 +1,5 @@
 import Core
+import Metadata
 import Tables
 import Testing
 
@@ -33,6 +34,21 @@ import Testing
         #expect(self.starts([.failed, .done, .failed, .done, .failed, .done, .done]).last == "round 1000")
     }
 
+    @Test("a rebuild ends the pause and the cause of the former table, once") func rebuild() {
+        var schedule = TranslationSchedule(runningMax: 1)
+        schedule.lead(.zero, lag: .seconds(60), now: self.at(0))
+        for isFirst in [true, false] {
+            #expect(schedule.begin(now: self.at(0))?.job == .round)
+            schedule.ended(.zero, .failed, cause: "a gap", now: self.at(0))
+            #expect(schedule.begin(now: self.at(0))?.job == .merge)
+            schedule.ended(.zero, .done, cause: nil, now: self.at(0))
+            schedule.noteRebuild(of: .zero, key: "first", now: self.at(0))
+            let cause: String? = schedule.progress(of: .zero, lagRecords: 1, now: self.at(0))?.cause
+            #expect(cause == (isFirst ? nil : "a gap"))
+            #expect(schedule.deadline == self.at(isFirst ? 0 : 100))
+        }
+    }
+
     @Test("tables take turns within the limit of jobs, and show why they wait") func turns() {
         var random = SeededRandom(seed: 1)
         let other = TopicID(KafkaUUID.random(using: &random))
@@ -45,6 +61,6 @@ import Testing
         begun.append(schedule.begin(now: self.at(3))?.topic)
         #expect(begun == [TopicID.zero, nil, other])
         let progress = schedule.progress(of: .zero, lagRecords: 4, now: self.at(9))
-        #expect(progress == TableProgress(lagRecords: 4, lag: .milliseconds(9), cause: "damage"))
+        #expect(progress == TableReport(topic: .zero, lagRecords: 4, lag: .milliseconds(9), cause: "damage"))
     }
 }
