@@ -25,11 +25,9 @@ package final class RowTranslator {
     package private(set) var skippedTruncations: Set<Int> = []
     /// The rows that lack unchanged values.
     package private(set) var omissions: [Int: Omission] = [:]
-    /// The number of rows with `_kafka_error`.
-    package private(set) var errorCount = 0
     private let columns: TableColumns
     private let kafka: KafkaColumns
-    private let mode: Mode
+    private let mode: TableConfig.Mode
     private let hasOnePartition: Bool
     private let values: TableConfig.Values
     private let bytesMax: Int
@@ -46,8 +44,6 @@ package final class RowTranslator {
     /// Of the key, the value and the headers together. A row can have its value twice, and must fit into a file.
     private static let recordBytesMax = 16 << 20
     private static let nullPayload = ByteSlice(Array("null".utf8))
-
-    package enum Mode: Sendable { case append, upsert, debezium }
 
     /// The columns of a row for which Debezium has sent its placeholder. They are null, and the key's former row has them.
     package struct Omission: Hashable, Sendable {
@@ -78,7 +74,8 @@ package final class RowTranslator {
     ///   - lookup: gets nil for a value that names no schema. Its results are cached, except `pending`.
     ///   - keyLookup: the same for a key that names a schema.
     package init(
-        columns: TableColumns, mode: Mode, values: TableConfig.Values, bytesMax: Int, hasOnePartition: Bool = false,
+        columns: TableColumns, mode: TableConfig.Mode, values: TableConfig.Values, bytesMax: Int,
+        hasOnePartition: Bool = false,
         placeholder: String? = nil, lookup: @escaping (SchemaFrame.Name?) -> SchemaLookup,
         keyLookup: @escaping (SchemaFrame.Name) -> SchemaLookup = { _ in .bytes }
     ) throws(ParquetError) {
@@ -118,7 +115,6 @@ package final class RowTranslator {
         self.truncation = nil
         self.skippedTruncations = []
         self.omissions = [:]
-        self.errorCount = 0
         self.cancelledBytes = 0
         self.estimatedBytes = 0
     }
@@ -178,7 +174,7 @@ package final class RowTranslator {
         if let decodedKey { self.estimatedBytes += self.setDecodedKey(decodedKey, after: tally.bytes) }
         if tally.reason != nil { tally.needsRawValue = true }
         self.estimatedBytes += tally.bytes + (tally.reason?.utf8.count ?? 0)
-        if self.kafka.setPlace(of: record, partition, epoch, error: tally.reason) { self.errorCount += 1 }
+        self.kafka.setPlace(of: record, partition, epoch, error: tally.reason)
         do {
             if let key = record.key, key.count <= Self.recordBytesMax { try self.kafka.set(key: key) }
             if size <= Self.recordBytesMax { try self.kafka.setContent(of: record, withValue: tally.needsRawValue) }

@@ -7,7 +7,7 @@ import Wire
 
 /// Plays the registry, the leader and the coordinator. Schemas and values have single quotes in place of double quotes.
 final class TestTable {
-    var mode = RowTranslator.Mode.append
+    var mode = TableConfig.Mode.append
     var values = TableConfig.Values.registry
     var hasOnePartition = false
     var placeholder: String?
@@ -145,6 +145,10 @@ final class TestTable {
         }
         return parts.joined(separator: " ")
     }
+}
+
+extension RowTranslator {
+    var errorCount: Int { self.rows.texts(.error).count { $0 != "-" } }
 }
 
 extension RowBuffer {
