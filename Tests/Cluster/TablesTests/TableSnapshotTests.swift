@@ -1,4 +1,6 @@
 import Core
+import Messages
+import Metadata
 import Testing
 
 @testable import Tables
@@ -31,6 +33,18 @@ struct TableSnapshotTests {
         try bench.commit()
         let later = try bench.entries(of: self.current(bench))
         #expect(later.count == 3)
+    }
+
+    @Test("a snapshot lists no removed files while a broker of release 0.4.0 may have to load it")
+    func rollingUpgrade() throws {
+        let bench = try TableBench()
+        let broker = BrokerRegistration(
+            id: 2, epoch: 0, incarnationID: .zero, features: [ReleaseFeature.previousName: FeatureRange(min: 0, max: 1)])
+        try bench.apply(.registerBroker(broker.record))
+        let file = try bench.commit()
+        let merged = try bench.commit(bench.merging([file], rows: 10))
+        let keys: [TableKey] = try bench.entries(of: self.current(bench)).map { $0.file.key }
+        #expect(keys == [merged])
     }
 
     @Test("a removed file is deleted although the current snapshot lists it, and a recovery does not miss it")

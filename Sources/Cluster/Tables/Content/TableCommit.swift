@@ -8,6 +8,7 @@ struct TableCommit {
     /// Manifests and their list.
     private(set) var objects: [TableKey: ByteSlice] = [:]
     private var random: SeededRandom
+    private let isUpgraded: Bool
 
     /// Readers parse the metadata and open the manifests for each query.
     private static let metadataBytesMax = 8 << 20
@@ -28,8 +29,11 @@ struct TableCommit {
     }
 
     /// A draft without changes gets no snapshot, unless it is the first. Throws if a manifest cannot be encoded.
-    init(_ draft: TableDraft, at time: Timestamp, seed: UInt64) throws(IcebergError) {
+    ///
+    /// - Parameter isUpgraded: whether to list removed files. Release 0.4.0 takes one that a sweep has deleted for a loss.
+    init(_ draft: TableDraft, at time: Timestamp, isUpgraded: Bool, seed: UInt64) throws(IcebergError) {
         self.content = draft.content
+        self.isUpgraded = isUpgraded
         self.random = SeededRandom(seed: seed)
         self.content.key.number += 1
         self.content.key.id = KafkaUUID.random(using: &self.random)
@@ -136,7 +140,7 @@ struct TableCommit {
         }
         try self.write(entries, for: snapshot)
         // Removed files have their own manifests, so that the next snapshot can leave them out without a rewrite.
-        try self.write(removed, for: snapshot)
+        if self.isUpgraded { try self.write(removed, for: snapshot) }
     }
 
     private mutating func write(_ entries: [ManifestEntry], for snapshot: TableSnapshot) throws(IcebergError) {

@@ -386,7 +386,8 @@ struct TableKeeper: Sendable {
     /// The metadata file follows all that it names, and the record follows it. A kill before the record leaves only orphans.
     private mutating func commit(_ draft: TableDraft, calls: [Caller], _ context: TableContext) {
         do {
-            var commit = try TableCommit(draft, at: context.time, seed: self.random.next())
+            var commit = try TableCommit(
+                draft, at: context.time, isUpgraded: context.image.isUpgraded, seed: self.random.next())
             // The topic can vanish while its table loads.
             if let topic = context.image.topic(id: self.topic) {
                 let config = context.image.tableConfig(ofTopic: topic.name)
