@@ -1,6 +1,7 @@
 """Tables in AWS Glue. One moto on loopback is both S3 and Glue, and the node's variables name no other address."""
 
 import hashlib
+import itertools
 import json
 
 import boto3
@@ -39,15 +40,17 @@ def test_glue_follows_a_table_until_its_topic_is_deleted(apus, tmp_path):
         return int(metadata["snapshots"][-1]["summary"]["total-records"])
 
     def note(request):
-        requests.append((has_valid_signature(gate.url, request), request.headers["X-Amz-Target"], json.loads(request.body)))
+        if target := request.headers["X-Amz-Target"]:
+            requests.append((has_valid_signature(gate.url, request), target, json.loads(request.body)))
+        if target or "prefix=apus%2Fnotices" in request.path:
+            order.append(target or "look")
 
-    requests = []
+    requests, order = [], []
     with Moto() as server, Gate(server.port) as gate:
         gate.rule = note
         glue = boto3.client("glue", endpoint_url=server.url, region_name="us-east-1", aws_access_key_id=ACCESS,
                             aws_secret_access_key=SECRET, config=botocore.config.Config(proxies={}, defaults_mode="legacy"))
-        node = StoreNode(apus, tmp_path, server.url, "apus.table.glue.database=lake", "apus.table.delete.delay.ms=10000")
-        node.environment["AWS_ENDPOINT_URL_GLUE"] = gate.url
+        node = StoreNode(apus, tmp_path, gate.url, "apus.table.glue.database=lake", "apus.table.delete.delay.ms=10000")
         with node.format().start():
             shell = Shell(apus, "-b", node.address)
             shell.run("topics create --topic shop.Orders --partitions 1 --replication-factor 1")
@@ -63,5 +66,7 @@ def test_glue_follows_a_table_until_its_topic_is_deleted(apus, tmp_path):
             shell.run("topics delete -t shop.Orders")
             wait_until(lambda: list(published()) == ["foreign"], 20, f"only the other table is left; see {tmp_path}", pause=0.2)
     assert all(is_signed for is_signed, _, _ in requests)
+    # A deposed coordinator learns of its successor from the notices.
+    assert all("look" in pair for pair in itertools.pairwise(order)), order
     updates = [body for _, target, body in requests if target == "AWSGlue.UpdateTable"]
     assert updates and all(body["SkipArchive"] and body["VersionId"] for body in updates)

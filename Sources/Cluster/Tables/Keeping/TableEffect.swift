@@ -7,7 +7,8 @@ package enum TableEffect: Equatable, Sendable {
     /// Repeat the step until it succeeds, and then report its result. A task has one step at a time.
     case perform(TableStep, TableTask)
     case respond(CallID, TableResponse)
-    /// Send the request to AWS Glue once, and report its response. There is one at a time.
+    /// Send the request to AWS Glue once. Then `look`, and report the response if this broker still leads.
+    /// There is one request at a time.
     case callGlue(action: String, body: JSONValue)
     case inform(TopicID, String)
     case warn(TopicID, String)

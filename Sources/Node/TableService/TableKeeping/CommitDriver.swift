@@ -180,18 +180,26 @@ final class CommitDriver: Sendable {
     private func callGlue(_ action: String, body: JSONValue) {
         guard let call = self.tier.store.callGlue else { preconditionFailure("a node with Glue has a bucket") }
         call(action, ByteSlice(Array(body.text.utf8))) { result in
-            let event: TableCoordinator.Event
-            switch result {
-            case .success(let bytes): event = .glueResponded(bytes, failure: nil)
-            case .failure(let error): event = .glueResponded(ByteSlice.empty, failure: error.reason)
-            }
-            self.state.withLock { $0.events.append(event) }
-            self.tier.loop.execute { if !self.scope.isCancelled { self.run() } }
+            self.tier.loop.execute { self.tier.look(for: self.scope) { self.reportGlue(result, in: $0) } }
+        }
+    }
+
+    /// A deposed coordinator stops here. It would replace its successor's metadata files in Glue by older ones.
+    private func reportGlue(_ result: Result<ByteSlice, TransferError>, in image: MetadataImage) {
+        let leader: NodeID? = image.topic(named: InternalTopic.tables)?.partitions.first?.leader
+        guard leader == self.tier.services.configuration.nodeID else { return }
+        switch result {
+        case .success(let bytes): self.report(.glueResponded(bytes, failure: nil))
+        case .failure(let error): self.report(.glueResponded(ByteSlice.empty, failure: error.reason))
         }
     }
 
     private func complete(_ task: TableTask, _ outcome: TableStep.Outcome = TableStep.Outcome()) {
-        self.state.withLock { $0.events.append(.completed(task, outcome)) }
+        self.report(.completed(task, outcome))
+    }
+
+    private func report(_ event: TableCoordinator.Event) {
+        self.state.withLock { $0.events.append(event) }
         self.run()
     }
 }
