@@ -15,10 +15,7 @@ extension ObjectStore {
             let client = try S3Client(
                 bucket: bucket, configured: settings.credentials, environment: environment, transport: transport)
             let name = "s3://\(settings.bucket)/\(settings.prefix)".dropLast()
-            let glue: ObjectStore.GlueCall = { action, body, done in
-                client.callGlue(action, body: body, completion: done)
-            }
-            return ObjectStore(name: String(name), backend: S3Backend(client), callGlue: glue)
+            return ObjectStore(name: String(name), backend: S3Backend(client), callGlue: client.callGlue)
         } catch {
             throw S3SettingsError(description: "\(error)")
         }

@@ -39,6 +39,9 @@ package struct TableMetadata: Hashable, Sendable {
     /// The spec for new files.
     package var spec: PartitionSpec { self.specs[self.specIndex] }
 
+    /// Of the table's folder, without a final slash.
+    var url: String { "\(self.location)\(TableKey.root)\(self.id.hyphenated)" }
+
     package var currentSnapshot: TableSnapshot? { self.snapshots.last }
 
     package var lastSequenceNumber: Int64 { self.currentSnapshot?.sequenceNumber ?? 0 }
@@ -226,8 +229,7 @@ extension TableMetadata {
         var properties = JSONValue.members(of: self.properties)
         properties.append(JSONValue.Member(name: Self.checksumName, value: .string("00000000")))
         let members: KeyValuePairs<String, JSONValue> = [
-            "format-version": .integer(2), "table-uuid": .string(self.id.hyphenated),
-            "location": .string("\(self.location)\(TableKey.root)\(self.id.hyphenated)"),
+            "format-version": .integer(2), "table-uuid": .string(self.id.hyphenated), "location": .string(self.url),
             "last-sequence-number": .integer(self.lastSequenceNumber), "last-updated-ms": .integer(self.updatedMs),
             "last-column-id": .id(self.lastColumnID), "last-partition-id": .id(self.lastPartitionID),
             "current-schema-id": .id(self.schema.id), "schemas": .array(schemas),

@@ -8,8 +8,6 @@ import Metadata
 /// Transitions: resting -> listing (each page) -> writing (each table) -> resting. A failed listing ends the pass.
 struct GluePublisher: Sendable {
     private var phase = Phase.resting(until: Instant(nanoseconds: Int64.min))
-    /// Why the last listing has failed.
-    private var outage: String?
     private var problems: [TopicID: String] = [:]
 
     private static let topicParameter = "apus.topic-id"
@@ -35,7 +33,7 @@ struct GluePublisher: Sendable {
     }
 
     func problem(of topic: TopicID) -> String? {
-        (self.outage ?? self.problems[topic]).map { "AWS Glue does not get the table's commits, because \($0)" }
+        self.problems[topic].map { "AWS Glue does not get the table's commits, because \($0)" }
     }
 
     mutating func tick(_ context: TableContext) -> [TableEffect] {
@@ -51,7 +49,8 @@ struct GluePublisher: Sendable {
         case .resting: preconditionFailure("no request was sent")
         case .listing(var entries, let pageCount):
             guard failure == nil, pageCount < Self.pageCountMax, let page = JSONValue(body.array) else {
-                self.outage = failure ?? "its list of tables cannot be read; use a database without other tables"
+                let cause = failure ?? "its list of tables cannot be read; use a database without other tables"
+                self.problems = keepers.mapValues { _ in cause }
                 return self.proceed(with: [], context)
             }
             let tables: [JSONValue] = page["TableList"]?.array ?? []
@@ -60,7 +59,6 @@ struct GluePublisher: Sendable {
                 self.phase = .listing(entries, pageCount: pageCount + 1)
                 return [Self.request("GetTables", ["NextToken": JSONValue.string(token)], context)]
             }
-            self.outage = nil
             let writes: [Write] = self.plan(entries, keepers, context)
             return self.proceed(with: writes[...], context)
         case .writing(let topic, let rest):
@@ -144,8 +142,7 @@ struct GluePublisher: Sendable {
         let columns: [JSONValue] = content.metadata.schema.fields.map { field -> JSONValue in
             JSONValue.object(["Name": .string(field.name), "Type": .string(Self.hiveName(of: field.type))])
         }
-        let folder: String = context.location.description + TableKey.root + content.key.table.hyphenated
-        let storage = JSONValue.object(["Location": .string(folder), "Columns": .array(columns)])
+        let storage = JSONValue.object(["Location": .string(content.metadata.url), "Columns": .array(columns)])
         let parameters = JSONValue.object([
             "table_type": .string("ICEBERG"), "metadata_location": .string(context.location.url(of: content.key)),
             Self.topicParameter: .string(topic.uuid.hyphenated),
@@ -159,7 +156,7 @@ struct GluePublisher: Sendable {
             "UpdateTable", ["TableInput": table, "VersionId": entry.version, "SkipArchive": .boolean(true)], context)
     }
 
-    /// Glue shows these types. Queries use those of the metadata file.
+    /// Athena needs columns in Glue, although its queries use the types of the metadata file.
     private static func hiveName(of type: ColumnType) -> String {
         switch type {
         case .boolean, .int, .float, .double, .date, .string: return TableSchema.json(of: type).string ?? ""

@@ -67,9 +67,8 @@ package struct S3Bucket: Sendable {
         self.region = isR2 ? settings.region ?? "auto" : try Self.region(settings, environment: environment)
         let domain = self.region.hasPrefix("cn-") ? "amazonaws.com.cn" : "amazonaws.com"
         self.tokenService = "https://sts.\(self.region).\(domain)/"
-        let glue: String? = environment["AWS_ENDPOINT_URL_GLUE"] ?? environment["AWS_ENDPOINT_URL"]
         let regionalGlue = "https://glue.\(self.region).\(domain)"
-        self.glueService = glue ?? regionalGlue
+        self.glueService = environment["AWS_ENDPOINT_URL_GLUE"] ?? environment["AWS_ENDPOINT_URL"] ?? regionalGlue
         let url = endpoint ?? "https://s3.\(self.region).\(domain)"
         guard url.isVisibleASCII, var address = WebAddress(url), address.isOnlyOrigin else {
             throw S3SettingsError(description: "the endpoint must be http://host:port or https://host:port")

@@ -19,7 +19,7 @@ final class S3Client: Sendable {
     let bucket: S3Bucket
     let environment: [String: String]
     /// Apart from the lanes, because a response of Glue does not show that the store works.
-    let glue: any S3Transport
+    let glue: TransferLoop
     /// By lane.
     private let loops: [any S3Transport]
     /// Reads files and waits for the services that hand out credentials.
@@ -41,8 +41,7 @@ final class S3Client: Sendable {
         let chain = CredentialChain(
             configured: configured, environment: environment, tokenService: bucket.tokenService
         ) { loops[ObjectLane.writeAhead.rawValue].wait(for: bucket.trustingEndpoint($0)) }
-        let glue = try TransferLoop(name: "glue", connectionsMax: 1, isBackground: true)
-        self.glue = transport ?? glue
+        self.glue = try TransferLoop(name: "glue", connectionsMax: 1, isBackground: true)
         self.environment = environment
         self.bucket = bucket
         self.loops = loops
