@@ -8,7 +8,7 @@ package enum ConfigLosses {
     package static let guarded: Set<String> = Set(Self.minimums.map { $0.name } + Self.switches.map { $0.name })
         .union([
             "cleanup.policy", "flush.messages", "flush.ms", TableConfig.key, TableConfig.retentionKey,
-            TableConfig.holdKey,
+            TableConfig.historyKey, TableConfig.holdKey,
         ])
 
     /// A lower value can lose records. A negative one is unlimited.
@@ -90,10 +90,12 @@ package enum ConfigLosses {
         if UInt64(bitPattern: new.retentionMilliseconds) < UInt64(bitPattern: old.retentionMilliseconds) {
             losses.append("with this \(TableConfig.retentionKey), older rows of the table are deleted")
         }
-        let forever = Interval(nanoseconds: Int64.max)
+        if let history = old.historyMilliseconds, (new.historyMilliseconds ?? 0) < history {
+            losses.append("with a shorter \(TableConfig.historyKey), older snapshots of the table are deleted")
+        }
         if old.isOn, !new.isOn {
             losses.append("the table is frozen, and misses the records that expire meanwhile")
-        } else if old.isOn, (new.hold ?? forever) < (old.hold ?? forever) {
+        } else if old.isOn, new.holdMilliseconds < old.holdMilliseconds {
             losses.append("with a shorter \(TableConfig.holdKey), records can expire before the table has them")
         }
         return losses

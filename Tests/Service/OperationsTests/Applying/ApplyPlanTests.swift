@@ -73,7 +73,7 @@ struct ApplyPlanTests {
             ("cleanup.policy", "delete", "[compact, delete]"), ("cleanup.policy", "compact", "[compact, delete]"),
             ("remote.storage.enable", "true", "false"), ("unclean.leader.election.enable", "false", "true"),
             ("delete.retention.ms", "10", "9"), ("min.insync.replicas", "2", "1"), ("flush.messages", "1", "2"),
-            ("apus.durability", "disk", "memory"),
+            ("apus.durability", "disk", "memory"), ("apus.table.history.ms", "-1", "9"),
         ]
         func counts(_ old: String, _ new: String) -> [Int] {
             self.plan("{kind: Topic, name: t, config: {\(new)}}", self.cluster(old)).steps.map { $0.losses.count }

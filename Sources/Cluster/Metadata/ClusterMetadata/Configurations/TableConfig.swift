@@ -35,6 +35,7 @@ package struct TableConfig: Hashable, Sendable {
     package static let partitionKey = "apus.table.partition.by"
     package static let lagKey = "apus.table.lag.ms"
     package static let retentionKey = "apus.table.retention.ms"
+    package static let historyKey = "apus.table.history.ms"
     package static let holdKey = "apus.table.hold.ms"
     /// Only the controller writes it, and clients do not see it.
     package static let holdChangeKey = "apus.table.hold.change"
@@ -52,7 +53,7 @@ package struct TableConfig: Hashable, Sendable {
         self.partitionBy = configs[Self.partitionKey]?.trimmed ?? "day(_kafka_timestamp)"
         self.lag = .milliseconds(number(Self.lagKey, 100...86_400_000) ?? 60_000)
         self.retentionMilliseconds = number(Self.retentionKey, 0...Int64.max) ?? -1
-        self.historyMilliseconds = number("apus.table.history.ms", (-1)...Int64.max).map { $0 < 0 ? Int64.max : $0 }
+        self.historyMilliseconds = number(Self.historyKey, (-1)...Int64.max).map { $0 < 0 ? Int64.max : $0 }
         let hold: Int64 = number(Self.holdKey, (-1)...Int64.max) ?? 604_800_000
         self.hold = hold < 0 ? nil : Interval.milliseconds(hold)
         self.holdChange = number(Self.holdChangeKey, 0...Int64.max) ?? 0
