@@ -70,8 +70,11 @@ def test_a_reader_gets_only_the_tables_that_the_acls_allow(lake):
     assert status_of_get(table, own, **{"s3.secret-access-key": "wrong"}) == 403
     second = {"s3.endpoint": f"{Registry(lake.cluster, node=1).url}/iceberg/s3/"}
     lake.wait(mine, lambda: status_of_get(table, own, **second) == 200, "another broker accepts the keys")
+    [renewed] = Registry(lake.cluster, "alice")("GET", f"{path}/credentials")["storage-credentials"]
+    assert [status_of_get(table, url, **renewed["config"]) for url in (own, foreign)] == [200, 403]
     grant(lake, mine, "READ", "DENY")
     lake.wait(mine, lambda: status_of_get(table, own) == 403, "the keys lose their right")
+    assert Registry(lake.cluster, "alice").request("GET", f"{path}/credentials")[0] == 403
 
 
 def test_keys_have_the_groups_and_the_expiry_of_a_token(tmp_path):

@@ -93,6 +93,15 @@ def test_trino_has_the_rows_of_the_other_readers(lake, trino):
     assert [topic] in trino.query("SHOW TABLES")
 
 
+def test_trino_reads_a_table_with_capitals_and_a_time_of_day(lake, trino):
+    topic = lake.topic(name="Shop.Visits")
+    encode = lake.avro(topic, avro("Visit", Guest="string", at={"type": "long", "logicalType": "time-micros"}))
+    lake.write(topic, [encode({"Guest": "ada", "at": 5})])
+    lake.catch_up(topic)
+    assert ["shop_visits"] in trino.query("SHOW TABLES")
+    assert trino.query('SELECT guest, "at" FROM shop_visits') == [["ada", 5]]
+
+
 def test_trino_sees_the_history_and_the_changes_of_a_table(lake, trino):
     topic = lake.topic()
     lake.write(topic, [{"value": b"old", "timestamp": int(time.time() * 1000) - 9 * DAY_MS}])
