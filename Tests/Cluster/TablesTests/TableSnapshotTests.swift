@@ -39,7 +39,8 @@ struct TableSnapshotTests {
     func rollingUpgrade() throws {
         let bench = try TableBench()
         let broker = BrokerRegistration(
-            id: 2, epoch: 0, incarnationID: .zero, features: [ReleaseFeature.previousName: FeatureRange(min: 0, max: 1)])
+            id: 2, epoch: 0, incarnationID: .zero, features: [ReleaseFeature.previousName: FeatureRange(min: 0, max: 1)]
+        )
         try bench.apply(.registerBroker(broker.record))
         let file = try bench.commit()
         let merged = try bench.commit(bench.merging([file], rows: 10))
