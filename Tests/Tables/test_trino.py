@@ -39,7 +39,7 @@ class Trino:
             self.process = subprocess.Popen(
                 [PREFIX / "bin/java", "-Xmx1g", "-XX:TieredStopAtLevel=1", "-Djdk.attach.allowAttachSelf=true", "-Duser.timezone=UTC",
                  "-Dcom.sun.management.jmxremote.host=127.0.0.1", "-Djava.rmi.server.hostname=127.0.0.1",
-                 "-Dconfig=etc/config.properties", "-cp", f"{home}/lib/*", "io.trino.server.TrinoServer"],
+                 "-Dfile.encoding=UTF-8", "-Dconfig=etc/config.properties", "-cp", f"{home}/lib/*", "io.trino.server.TrinoServer"],
                 cwd=folder, stdout=log, stderr=log, env=sealed(store, HOME=str(folder)))
 
     def is_ready(self):
