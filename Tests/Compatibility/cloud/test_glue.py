@@ -66,7 +66,7 @@ def test_glue_follows_a_table_until_its_topic_is_deleted(apus, tmp_path):
             shell.run("topics delete -t shop.Orders")
             wait_until(lambda: list(published()) == ["foreign"], 20, f"only the other table is left; see {tmp_path}", pause=0.2)
     assert all(is_signed for is_signed, _, _ in requests)
-    # A deposed coordinator learns of its successor from the notices.
-    assert all("look" in pair for pair in itertools.pairwise(order)), order
     updates = [body for _, target, body in requests if target == "AWSGlue.UpdateTable"]
     assert updates and all(body["SkipArchive"] and body["VersionId"] for body in updates)
+    # A deposed coordinator learns of its successor from the notices.
+    assert all("look" in pair for pair in itertools.pairwise(order)), order
