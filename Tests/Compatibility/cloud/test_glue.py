@@ -68,5 +68,5 @@ def test_glue_follows_a_table_until_its_topic_is_deleted(apus, tmp_path):
     assert all(is_signed for is_signed, _, _ in requests)
     updates = [body for _, target, body in requests if target == "AWSGlue.UpdateTable"]
     assert updates and all(body["SkipArchive"] and body["VersionId"] for body in updates)
-    # A deposed coordinator learns of its successor from the notices.
-    assert all("look" in pair for pair in itertools.pairwise(order)), order
+    # A deposed coordinator learns of its successor from the notices. A slow request may be sent twice.
+    assert all("look" in pair or pair[0] == pair[1] for pair in itertools.pairwise(order)), order
