@@ -39,7 +39,7 @@ class Trino:
             self.process = subprocess.Popen(
                 [PREFIX / "bin/java", "-Xmx1g", "-XX:TieredStopAtLevel=1", "-Djdk.attach.allowAttachSelf=true", "-Duser.timezone=UTC",
                  "-Dcom.sun.management.jmxremote.host=127.0.0.1", "-Djava.rmi.server.hostname=127.0.0.1",
-                 "-Dconfig=etc/config.properties", "-cp", f"{home}/lib/*", "io.trino.server.TrinoServer"],
+                 "-Dfile.encoding=UTF-8", "-Dconfig=etc/config.properties", "-cp", f"{home}/lib/*", "io.trino.server.TrinoServer"],
                 cwd=folder, stdout=log, stderr=log, env=sealed(store, HOME=str(folder)))
 
     def is_ready(self):
@@ -91,6 +91,15 @@ def test_trino_has_the_rows_of_the_other_readers(lake, trino):
     assert trino.query(f"SELECT id, tags FROM {topic} ORDER BY id") == expected
     assert trino.query(f"SELECT id, tags FROM {topic} WHERE id > 90 ORDER BY id") == expected[-9:]
     assert [topic] in trino.query("SHOW TABLES")
+
+
+def test_trino_reads_a_table_with_capitals_and_a_time_of_day(lake, trino):
+    topic = lake.topic(name="Shop.Visits")
+    encode = lake.avro(topic, avro("Visit", Guest="string", at={"type": "long", "logicalType": "time-micros"}))
+    lake.write(topic, [encode({"Guest": "ada", "at": 5})])
+    lake.catch_up(topic)
+    assert ["shop_visits"] in trino.query("SHOW TABLES")
+    assert trino.query('SELECT guest, "at" FROM shop_visits') == [["ada", 5]]
 
 
 def test_trino_sees_the_history_and_the_changes_of_a_table(lake, trino):
