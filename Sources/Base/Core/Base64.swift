@@ -11,6 +11,11 @@ package enum Base64 {
         }
     }
 
+    /// The header `Authorization` for `user:password` (RFC 7617).
+    package static func basicAuthorization(_ login: String) -> String {
+        "Basic " + String(decoding: self.encode(Array(login.utf8)), as: UTF8.self)
+    }
+
     /// Encodes Base64url without padding (RFC 7515).
     package static func encode(url bytes: [UInt8]) -> [UInt8] {
         var text = self.encode(bytes)

@@ -39,6 +39,11 @@ package struct ConnectCluster: Hashable, Sendable {
     /// Whether `name` has 1 to 100 ASCII letters, digits, `.`, `_` and `-`, and not only dots.
     package static func isValid(name: String) -> Bool { BrokerConfigValidator.isValid(connectCluster: name) }
 
+    /// The header with which a request logs in to a worker.
+    package static func authorization(password: String) -> String {
+        Base64.basicAuthorization("\(Self.user):\(password)")
+    }
+
     /// The clusters that have URLs in the dynamic configs of all brokers, by name.
     package static func all(in configs: [String: String]) -> [ConnectCluster] {
         let family = ConfigFamily(Self.urlsKey)

@@ -13,9 +13,7 @@ package struct IssuerEndpoint: Sendable {
         let password: String
 
         /// The header of basic authentication (RFC 7617).
-        var authorization: String {
-            "Basic " + String(decoding: Base64.encode(Array("\(self.user):\(self.password)".utf8)), as: UTF8.self)
-        }
+        var authorization: String { Base64.basicAuthorization("\(self.user):\(self.password)") }
     }
 
     /// The URL for messages, without the parts that may be secret.

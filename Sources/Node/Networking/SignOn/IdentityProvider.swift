@@ -218,8 +218,7 @@ package final class IdentityProvider: Sendable {
         let takesHeader = methods.contains("client_secret_basic") || !methods.contains("client_secret_post")
         if let secret = self.settings.clientSecret, takesHeader {
             let login = "\(Self.escaped(self.settings.rules.clientID)):\(Self.escaped(secret))"
-            let encoded = String(decoding: Base64.encode(Array(login.utf8)), as: UTF8.self)
-            request.headers["authorization"] = "Basic \(encoded)"
+            request.headers["authorization"] = Base64.basicAuthorization(login)
         } else {
             form["client_id"] = self.settings.rules.clientID
             form["client_secret"] = self.settings.clientSecret

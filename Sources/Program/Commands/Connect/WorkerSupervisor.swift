@@ -78,10 +78,7 @@ struct WorkerSupervisor {
     private static func serves(_ url: String, password: String?) -> Bool {
         var request = WebRequest(url: url)
         request.timeout = .seconds(5)
-        if let password {
-            let credentials = Base64.encode(Array("\(ConnectCluster.user):\(password)".utf8))
-            request.headers["authorization"] = "Basic " + String(decoding: credentials, as: UTF8.self)
-        }
+        request.headers["authorization"] = password.map(ConnectCluster.authorization)
         do {
             return try request.sendAndWait().status == 200
         } catch {

@@ -115,9 +115,7 @@ enum SchemaTransfer {
             request.timeout = .seconds(60)
             request.responseBytesMax = 64 << 20
             request.authorities = parsed.value("--ca-file").map { .file($0) } ?? .system
-            request.headers["Authorization"] = login.map {
-                "Basic " + String(decoding: Base64.encode(Array($0.utf8)), as: UTF8.self)
-            }
+            request.headers["Authorization"] = login.map(Base64.basicAuthorization)
             let response: WebResponse
             do throws(TransferError) {
                 response = try request.sendAndWait()

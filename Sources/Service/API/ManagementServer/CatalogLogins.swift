@@ -143,7 +143,7 @@ struct CatalogLogins: Sendable {
     ) {
         var header = exchange.head.headers["Authorization"] ?? ""
         if let user = form["client_id"], let password = form["client_secret"] {
-            header = "Basic " + String(decoding: Base64.encode(Array("\(user):\(password)".utf8)), as: UTF8.self)
+            header = Base64.basicAuthorization("\(user):\(password)")
         }
         // Only a password counts, so that no token extends itself.
         guard Self.grantTypes.contains(form["grant_type"] ?? ""), HTTPHeaders.matches(header.prefix(6), "Basic ") else {

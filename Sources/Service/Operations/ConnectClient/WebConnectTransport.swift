@@ -147,10 +147,7 @@ package final class WebConnectTransport: ConnectTransport {
             let cut: [UInt8] = cutter.withLock { $0.take(part) }
             return mayBeCut ? cut : part
         }
-        if let password = cluster.password {
-            let login = Base64.encode(Array("\(ConnectCluster.user):\(password)".utf8))
-            web.headers["authorization"] = "Basic " + String(decoding: login, as: UTF8.self)
-        }
+        web.headers["authorization"] = cluster.password.map(ConnectCluster.authorization)
         if let body = request.body { web.body = [ByteSlice(Array(body.text.utf8))] }
         let response: WebResponse
         do { response = try web.sendAndWait() } catch { throw ConnectFailure("\(origin): \(error.reason)") }
