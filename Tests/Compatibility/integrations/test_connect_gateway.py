@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import log, wait_until
+from command_line import Shell
 from fake_connect import PLUGIN, RESOLVED, WORKER, FakeWorker
 from managed import Client, managed_cluster
 
@@ -173,6 +174,31 @@ def test_with_a_reference_harmless_causes_are_shown_and_offsets_can_be_saved(clu
     assert gateway("PATCH", f"{DB}/offsets", offsets)[0] == 200
     gateway.allow_alice("DESCRIBE_CONFIGS")
     assert gateway("GET", f"{DB}/offsets", user=alice)[1]["offsets"][0]["partition"] == {"file": "[hidden]"}
+
+
+def test_a_new_connector_brings_no_schemas_to_topics_or_sinks_without_them(cluster, gateway):
+    def create(config):
+        """Whether the connector gets schemas, or why it is refused."""
+        name = f"n{next(NUMBERS)}"
+        status, result = gateway("PUT", f"connectors/{name}/config", {"connector.class": PLUGIN, "host": "a"} | config)
+        return "value.converter" in gateway.worker.configs[name] if status == 201 else result["message"]
+
+    shell = Shell(cluster.program, "-b", cluster.tls, "--command-config", cluster.client_file(tls=True))
+    envelope = '{"schema":{"type":"int64"},"payload":1}\n'
+    for topic, lines in {"old.plain": envelope + "1\n", "new.wrapped": "1\n" * 20 + envelope, "new.empty": ""}.items():
+        shell.run(f"topics create -t {topic} --partitions 1")
+        shell.run(f"produce -t {topic}", input=lines)
+    assert create({"topic": "new.empty"}) is False
+    shell.run(f"configs set --broker-defaults apus.connect.cluster.{gateway.name}.inline.schemas=true")
+    wait_until(lambda: create({"topic": "new.empty"}), 10, "the broker adds schemas")
+    for key in "topics", "topic":
+        found = [create({key: names}) for names in ("old.plain", "new.wrapped", "new.empty", "missing")]
+        assert found == [False, True, True, True]
+    assert create({"topics": "old.plain,new.wrapped"}) is True
+    assert create({"topic.prefix": "new"}) is True
+    assert "old.plain, whose records have no schemas" in create({"topic.prefix": "old"})
+    assert "the sink db may read" in create({"topic": "orders"})
+    assert [create({"topic.prefix": "old", "value.converter.schemas.enable": flag}) for flag in (True, False)] == [True, False]
 
 
 def test_slow_validations_delay_neither_a_read_nor_a_pause(cluster, gateway):

@@ -270,6 +270,8 @@ def test_new_connectors_carry_schemas_and_create_topics_while_running_ones_keep_
         assert count("new", "__debezium-heartbeat.acme", 1) == {"schema": {"type": "int64", "optional": False}, "payload": 0}
         both.configure("sink", {"connector.class": "Numbers$Sink", "topics": "__debezium-heartbeat.acme", "file": str(file)})
         both.wait(lambda: numbers(file) == [0], "a new sink reads what a new source writes")
+        sink(both, "acme.plain", file)
+        both.wait(lambda: numbers(file) == [0, *range(10)], "a new sink reads plain JSON")
     configs = dict(line.split("=", 1) for line in (both.folder / "worker.properties").read_text().splitlines())
     assert configs["value.converter.schema.registry.url"] == both.api.url
     assert configs["value.converter.sasl.jaas.config"] == configs["producer.sasl.jaas.config"] != configs["sasl.jaas.config"]
@@ -284,6 +286,7 @@ def test_a_task_that_fails_with_a_large_trace_is_restarted(brokers, plugins, tmp
     with Workers(brokers, name, tmp_path, plugins).running(*options) as large:
         sink(large, f"acme.{name}", file, **{"trace.bytes": "2000000"})
         large.wait(lambda: cause in json.dumps(findings(large, f"acme.{name}")), "the failure is a finding")
+        large.wait(lambda: large.connector(f"acme.{name}")["state"] in ("failed", "degraded"), "the list shows the failure")
         file.touch()
         large.wait(lambda: numbers(file) == list(range(10)), "the restarted sink writes")
 

@@ -22,7 +22,7 @@ extension BrokerConfigs {
             "The consumer group of a new sink is this prefix and the sink's name. Without it, the prefix is connect-."),
         ConfigKey(
             "apus.connect.cluster.*.inline.schemas", .boolean, "false", .low, update: .clusterWide,
-            "Whether a new connector that names no converter gets JSON with inline schemas, for keys and values."),
+            "Whether a new connector that names no converter gets JSON with inline schemas, if its topics allow it."),
         ConfigKey(
             "apus.connect.cluster.*.tasks.per.worker", .int, "8", valid: .between(1, 10_000), .low,
             update: .clusterWide, "The number of tasks for which one worker is wanted."),

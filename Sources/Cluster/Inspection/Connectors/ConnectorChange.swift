@@ -11,10 +11,7 @@ package struct ConnectorChange: Sendable {
 
     /// Names the consumer group of a sink.
     package static let groupKey = "consumer.override.group.id"
-    /// The keys that a connector can have although no request has named them.
-    package static let addedKeys: [String] =
-        [Self.groupKey] + Self.converters.flatMap { Array(Self.withSchemas($0).keys) }
-    private static let converters = ["key.converter", "value.converter"]
+    package static let converters = ["key.converter", "value.converter"]
 
     /// - Parameters:
     ///   - requested: null keeps a stored value. In a patch, it removes a value that is not secret.
@@ -39,17 +36,14 @@ package struct ConnectorChange: Sendable {
                 if old[key] == nil { problems[key] = "has no stored value to keep; give a value, or leave it out" }
             }
         }
-        // An existing sink keeps its group, because another group would read its topics again.
-        let isNewSink = stored == nil && (config["topics"] != nil || config["topics.regex"] != nil)
-        if let group, config[Self.groupKey] == nil, isNewSink { config[Self.groupKey] = JSONValue.string(group) }
-        if config[Self.groupKey] == nil { config[Self.groupKey] = old[Self.groupKey] }
-        // The format is in the connector's config and not in the workers', so that a running connector keeps its own.
-        for key in Self.converters where config[key] == nil {
-            let added: ConnectorConfig = Self.withSchemas(key)
-            let flag = "\(key).schemas.enable"
-            let isDue: Bool = stored == nil ? addsSchemas : old[key] == added[key] && old[flag] == added[flag]
-            if isDue, config[flag] == nil || config[flag] == added[flag] { config.merge(added) { given, _ in given } }
+        if stored == nil, let group, Self.isSink(config), config[Self.groupKey] == nil {
+            config[Self.groupKey] = JSONValue.string(group)
         }
+        // The format is in the connector's config and not in the workers', so that a running connector keeps its own.
+        if stored == nil, addsSchemas, !Self.converters.contains(where: { Self.names($0, in: config) }) {
+            for converter in Self.converters { config.merge(Self.withSchemas(converter)) { given, _ in given } }
+        }
+        config = Self.completed(config, from: old)
         let changed = Set(config.keys).union(old.keys).sorted().filter { key in
             config[key].map { ExactText($0.text) } != old[key].map { ExactText($0.text) }
         }
@@ -74,6 +68,30 @@ package struct ConnectorChange: Sendable {
         self.config = config
         self.changed = changed
         self.problems = problems
+    }
+
+    /// The config with the keys that the brokers may have added to `old`. Without them, a sink would read its topics
+    /// again, and a source would change its format.
+    package static func completed(_ config: ConnectorConfig, from old: ConnectorConfig) -> ConnectorConfig {
+        var config = config
+        if config[Self.groupKey] == nil { config[Self.groupKey] = old[Self.groupKey] }
+        for converter in Self.converters where !Self.names(converter, in: config) {
+            let added: ConnectorConfig = Self.withSchemas(converter)
+            if added.allSatisfy({ old[$0.key] == $0.value }) { config.merge(added) { given, _ in given } }
+        }
+        return config
+    }
+
+    package static func isSink(_ config: ConnectorConfig) -> Bool {
+        config["topics"] != nil || config["topics.regex"] != nil
+    }
+
+    /// Whether a config belongs to the converter of keys or values.
+    package static func isOfConverter(_ key: String) -> Bool { Self.converters.contains { key.hasPrefix($0) } }
+
+    /// Whether the config has a class for a converter, or turns its schemas off.
+    private static func names(_ converter: String, in config: ConnectorConfig) -> Bool {
+        config[converter] != nil || config["\(converter).schemas.enable"]?.string?.trimmed.lowercased() == "false"
     }
 
     /// By default, the converter would replace a null with the default of its column.

@@ -31,7 +31,7 @@ package struct ConnectorSecrets: Sendable {
     private static let plainPhrases = [
         "authentication failed", "access denied", "permission denied", "not authorized", "does not exist", "not found",
         "refused", "connection attempt failed", "timed out", "certificate", "handshake", "support ssl", "pg_hba.conf",
-        "wal_level", "replication slot", "publication", "binlog", "schemas.enable", "magic byte", "no space left",
+        "wal_level", "replication slot", "publication", "binlog", "magic byte", "no space left",
     ]
     /// The keys that are shown even if the definitions are unknown.
     private static let plainKeys = Set(
@@ -137,8 +137,8 @@ package struct ConnectorSecrets: Sendable {
     ///
     /// A source may store any part of its config. With references, only the texts that the config shows are safe.
     ///
-    /// - Parameter mayChange: whether the caller may change connectors. It must be able to save and set offsets, and
-    ///   could send any referenced secret to itself.
+    /// - Parameter mayChange: whether the caller may change connectors. That caller must be able to save offsets, and
+    ///   can read any referenced secret anyway, for example with a transformation that puts it into a record.
     package func shown(offsets: JSONValue, mayChange: Bool) -> JSONValue {
         let values: [String] = self.config.compactMap { self.hidden.contains($0.key) ? nil : $0.value.string }
         var safe = Set(values)
@@ -240,12 +240,16 @@ package struct ConnectorSecrets: Sendable {
     // MARK: Traces
 
     private static let causeMark = "Caused by: "
+    private static let formatRemedy =
+        " (for plain JSON with string keys, set value.converter.schemas.enable=false and "
+        + "key.converter=org.apache.kafka.connect.storage.StringConverter)"
 
     /// The innermost exception of a trace: its class with the first line of its message.
     package static func cause(in trace: String) -> String? {
         for (index, line) in Self.lines(of: trace).enumerated().reversed() {
             guard index == 0 || line.hasPrefix(Self.causeMark), Connector.exception(in: line) != nil else { continue }
-            return String(line.trimmingPrefix(Self.causeMark))
+            let remedy: String = trace.contains("JsonConverter.toConnectData(") ? Self.formatRemedy : ""
+            return String(line.trimmingPrefix(Self.causeMark)) + remedy
         }
         return nil
     }

@@ -1,7 +1,7 @@
 import Configuration
+import Inspection
 
 extension WorkerSetup {
-    static let converters = ["key.converter", "value.converter"]
     /// A task stays `RUNNING` if the trace of its failure does not fit into a record, and a trace can quote records.
     static let stateBytesMax = "16777216"
 
@@ -90,7 +90,7 @@ extension WorkerSetup {
             configs["rest.extension.classes"] = "\(Self.basicAuth).BasicAuthSecurityRestExtension"
         }
         for (key, value) in self.registryConfigs {
-            for converter in Self.converters { configs["\(converter).\(key)"] = value }
+            for converter in ConnectorChange.converters { configs["\(converter).\(key)"] = value }
         }
         // The clients of connectors do not inherit the worker's login.
         for prefix in ["", "producer.", "consumer.", "admin."] {

@@ -3,6 +3,7 @@ import Client
 import Configuration
 import Core
 import FoundationEssentials
+import Inspection
 import Metadata
 import System
 
@@ -100,6 +101,10 @@ struct WorkerSetup: Sendable {
         try await self.grant(call.admin)
         try self.writeFiles(clusterID: cluster.clusterID)
         try await self.register(call, validateOnly: false)
+        if !self.overrides.keys.contains(where: ConnectorChange.isOfConverter) {
+            let change = SettingChange(.set, "apus.connect.cluster.\(self.name).inline.schemas", "true")
+            try await call.admin.alter(.allBrokers, [change])
+        }
         for user in self.login.newUsers {
             try await call.admin.setScramCredential(
                 of: user.name, user.function, password: user.password, iterations: ScramUser.iterations.lowerBound)
@@ -108,12 +113,11 @@ struct WorkerSetup: Sendable {
 
     private func register(_ call: RouteCall, validateOnly: Bool) async throws {
         let urls: [JSONValue] = self.urls.map { JSONValue.string($0) }
-        let hasOwnFormat: Bool = self.overrides.keys.contains { key in Self.converters.contains { key.hasPrefix($0) } }
         _ = try await call.json(
             "PUT", "/connect/\(self.name)",
             body: [
                 "urls": .array(urls), "password": AdminOutput.json(text: self.password),
-                "sink_group_prefix": .string(self.sinkGroupPrefix), "inline_schemas": .boolean(!hasOwnFormat),
+                "sink_group_prefix": .string(self.sinkGroupPrefix),
                 "tasks_per_worker": AdminOutput.json(count: self.tasksPerWorker),
                 "validate_only": .boolean(validateOnly),
             ])

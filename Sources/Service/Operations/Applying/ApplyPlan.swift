@@ -403,7 +403,7 @@ package struct ApplyPlan: Sendable {
             return
         }
         let old: [String: JSONValue] = step.old?.connectorConfig(over: nil) ?? [:]
-        let new = step.resource.connectorConfig(over: step.old)
+        let new = ConnectorChange.completed(step.resource.connectorConfig(over: step.old), from: old)
         let reported = self.state.changedConfigs[step.key]
         var changed: [String] = []
         for name in Set(old.keys).union(new.keys).sorted() {
@@ -415,7 +415,7 @@ package struct ApplyPlan: Sendable {
             } else if old[name] == JSONValue.null, new[name] != nil {
                 self.notes.append(
                     "\(name) of \(step.key) is not compared: that needs AlterConfigs on the workers' group")
-            } else if old[name] != new[name], new[name] != nil || !ConnectorChange.addedKeys.contains(name) {
+            } else if old[name] != new[name] {
                 changed.append(name)
             }
         }

@@ -25,6 +25,8 @@ extension ConnectRoutes {
 
     private struct Row: Sendable {
         let connector: Connector
+        /// It differs from the connector's if the tasks have ended without a status.
+        var state: Connector.State
         var type = "unknown"
         var plugin: String?
         var cause: String?
@@ -83,7 +85,6 @@ extension ConnectRoutes {
             let group = r.field("group", optional: text, "The workers' group.id; the cluster's name by default.")
             let password = r.field("password", optional: text, "Of the user apus at the workers' REST port.")
             let prefix = r.field("sink_group_prefix", optional: text, "For the consumer groups of new sinks.")
-            let schemas = r.field("inline_schemas", Input<Bool>.bool, default: false, "The format of new connectors.")
             let tasks = r.field("tasks_per_worker", optional: Input<Int>.int(1...10_000))
             let topics = r.field(
                 "topics", text.list(0...10), default: [], "The workers' own, which connectors must not use.")
@@ -103,7 +104,6 @@ extension ConnectRoutes {
                 cluster.group = call[group] ?? cluster.group
                 cluster.password = call[password]
                 cluster.sinkGroupPrefix = call[prefix]
-                cluster.addsSchemas = call[schemas]
                 cluster.topics = call[topics]
                 cluster.tasksPerWorker = call[tasks] ?? cluster.tasksPerWorker
                 guard Self.clusters(call).count(where: { $0.name != call[name] }) < ConnectCluster.countMax else {
@@ -140,13 +140,13 @@ extension ConnectRoutes {
             for: overview.rows.map { $0.connector }, tasksPerWorker: session.cluster.tasksPerWorker)
         // A sink can name any group, so its lag needs the same rights as the list of groups.
         let ids = Set(overview.rows.compactMap { $0.connector.group })
-        var lags: [String: PartitionLag] = [:]
+        var byID: [String: GroupSummary] = [:]
         if !ids.isEmpty {
             let groups = GroupQuery().list(
                 await self.reports.figures().report,
                 mayDescribeGroup: { ids.contains($0) && call.allows(.describe, on: .group, $0) },
                 mayDescribeTopic: { call.allows(.describe, on: .topic, $0) })
-            for group in groups where !group.positions.isEmpty { lags[group.id] = group.lag }
+            for group in groups { byID[group.id] = group }
         }
         var histories: [String: ConnectorHistory] = [:]
         do {
@@ -157,8 +157,13 @@ extension ConnectRoutes {
             // The states matter most while the cluster is broken, so they are shown without the histories.
         }
         for (index, row) in overview.rows.enumerated() {
-            overview.rows[index].lag = row.connector.group.flatMap { lags[$0] }
-            overview.rows[index].history = histories[row.connector.name]
+            let group: GroupSummary? = row.connector.group.flatMap { byID[$0] }
+            let history: ConnectorHistory? = histories[row.connector.name]
+            if let group, !group.positions.isEmpty { overview.rows[index].lag = group.lag }
+            overview.rows[index].history = history
+            guard row.connector.state == .running, group?.members == 0, (history?.restarts ?? 0) > 0 else { continue }
+            overview.rows[index].state = .degraded
+            overview.rows[index].cause = "its consumer group has no members"
         }
         return overview
     }
@@ -180,7 +185,7 @@ extension ConnectRoutes {
             for task in status["tasks"]?.array ?? [] {
                 if let id = task["id"]?.integer { causes[id] = cause(of: task) }
             }
-            var row = Row(connector: connector)
+            var row = Row(connector: connector, state: connector.state)
             row.type = status["type"]?.string ?? row.type
             row.plugin = config?["connector.class"]?.string
             row.tasks = connector.tasks.map { TaskRow(task: $0, cause: causes[Int64($0.id)]) }
@@ -214,7 +219,7 @@ extension ConnectRoutes {
         o.field("name", .string) { $0.connector.name }
         o.field("type", .string, "sink, source or unknown.") { $0.type }
         o.field("class", .string.orNull) { $0.plugin }
-        o.field("state", .string, "Of the connector together with its tasks.") { $0.connector.state.rawValue }
+        o.field("state", .string, "Of the connector together with its tasks.") { $0.state.rawValue }
         o.field(
             "cause", .string.orNull, "Without DescribeConfigs and Read on its topics, only the class of the exception."
         ) { $0.cause }

@@ -230,9 +230,9 @@ final class ConnectSession {
         let current = try await self.connector(named: name)
         var stored: ConnectorSecrets?
         if let current { stored = try await self.secrets(of: current["config"]) }
+        let addsSchemas: Bool = current == nil && !isPatch ? try await self.addsSchemas(to: config) : false
         var change = ConnectorChange(
-            config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name),
-            addsSchemas: self.cluster.addsSchemas)
+            config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name), addsSchemas: addsSchemas)
         if current == nil, name.utf8.contains(UInt8(ascii: ";")) {
             change.problems["name"] = "must not contain ';', which workers misread when they call each other"
         }

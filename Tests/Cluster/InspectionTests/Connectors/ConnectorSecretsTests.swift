@@ -161,8 +161,19 @@ struct ConnectorSecretsTests {
         #expect(change([:], after: nil, adds: false).config == self.config([:]))
         #expect(change([:], after: self.config([:])).changed.isEmpty)
         #expect(change([:], after: new, adds: false).changed.isEmpty)
-        let own = change(["key.converter": "a.Avro", "value.converter.schemas.enable": "false"], after: nil)
-        #expect(own.config == self.config(["key.converter": "a.Avro", "value.converter.schemas.enable": "false"]))
+        #expect(change(["value.converter.schemas.enable": "true"], after: nil).config == new)
+        #expect(change(["value.converter": "a.Avro"], after: new).config["key.converter"] == new["key.converter"])
+        let choices: [[String: String?]] = [["value.converter": "a.Avro"], ["value.converter.schemas.enable": "false"]]
+        for own in choices { #expect(change(own, after: nil).config == self.config(own)) }
+        let named = new.filter { !$0.key.hasSuffix(".default") }
+        #expect(change([:], after: named).config == self.config([:]))
+    }
+
+    @Test("a record that the converter cannot read names the configs for plain JSON")
+    func formatRemedy() {
+        let frame = "\n\tat org.apache.kafka.connect.json.JsonConverter.toConnectData(JsonConverter.java:1)"
+        let trace = self.secrets(["pin": "${dir:/s:pin}"]).shown(trace: "a.DataException: bad\(frame)")
+        #expect(ConnectorSecrets.cause(in: trace)?.contains("value.converter.schemas.enable=false") == true)
     }
 
     @Test("a stored secret is kept only while nothing but the tasks changes", arguments: [false, true])
