@@ -12,6 +12,9 @@ package struct ConnectorChange: Sendable {
     /// Names the consumer group of a sink.
     package static let groupKey = "consumer.override.group.id"
     package static let converters = ["key.converter", "value.converter"]
+    /// What the brokers add for inline schemas.
+    static let schemaConfigs: ConnectorConfig =
+        Self.withSchemas("key.converter").merging(Self.withSchemas("value.converter")) { $1 }
 
     /// - Parameters:
     ///   - requested: null keeps a stored value. In a patch, it removes a value that is not secret.
@@ -41,7 +44,7 @@ package struct ConnectorChange: Sendable {
         }
         // The format is in the connector's config and not in the workers', so that a running connector keeps its own.
         if stored == nil, addsSchemas, !Self.converters.contains(where: { Self.names($0, in: config) }) {
-            for converter in Self.converters { config.merge(Self.withSchemas(converter)) { given, _ in given } }
+            config.merge(Self.schemaConfigs) { given, _ in given }
         }
         config = Self.completed(config, from: old)
         let changed = Set(config.keys).union(old.keys).sorted().filter { key in

@@ -61,7 +61,8 @@ package struct ConnectorSecrets: Sendable {
             guard let value = config[key]?.string else { continue }
             let literal = SecretTexts.removingReferences(from: value)
             if literal.utf8.count < value.utf8.count { self.referring.insert(key) }
-            guard !literal.isEmpty, !Self.plainKeys.contains(key) else { continue }
+            let isPlain: Bool = Self.plainKeys.contains(key) || ConnectorChange.schemaConfigs[key]?.string == value
+            guard !literal.isEmpty, !isPlain else { continue }
             let isUnknown = unknownPrefixes.contains { key.hasPrefix($0) }
             let isSecret = isUnknown || passwords.contains(key) || SecretTexts.isSecret(name: key)
             let secrets: [String] = SecretTexts.passwords(in: literal) + (isSecret ? [value] : [])
