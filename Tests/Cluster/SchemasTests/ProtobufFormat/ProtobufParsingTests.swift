@@ -129,12 +129,12 @@ import Testing
     func closedEnums() throws {
         let schema = try ProtobufSchema(
             proto3: """
-                import 'google/protobuf/descriptor.proto'; import 'google/protobuf/compiler/plugin.proto';
-                message A { google.protobuf.FieldDescriptorProto.Type t = 1; google.protobuf.compiler.Version v = 2; }
+                import 'google/protobuf/descriptor.proto';
+                message A { google.protobuf.FieldDescriptorProto.Type t = 1; }
                 """)
-        let json = #"{"t":"TYPE_DOUBLE","v":{"major":3}}"#
-        #expect(try schema.payload(json) == hex("08 01 12 02 08 03"))
-        #expect(try schema.json(hex("08 01 12 02 08 03")) == json)
+        let json = #"{"t":"TYPE_DOUBLE"}"#
+        #expect(try schema.payload(json) == hex("08 01"))
+        #expect(try schema.json(hex("08 01")) == json)
         let other = try ProtobufSchema("enum E { X = 0; }")
         let refusal = failure { try ProtobufSchema(proto3: "import 'e'; message A { E e = 1; }", ["e": other]) }
         #expect(refusal?.message.hasSuffix("has an enum of proto2, which proto3 does not allow") == true)

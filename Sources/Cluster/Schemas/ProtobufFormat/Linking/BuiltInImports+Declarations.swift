@@ -4,19 +4,6 @@ extension BuiltInImports {
     /// Source: the names, types and numbers that Protocol Buffers, googleapis and Confluent publish.
     static let declarations: KeyValuePairs<String, String> = [
         "google/protobuf/descriptor.proto": Self.descriptorDeclarations,
-        "google/protobuf/compiler/plugin.proto": """
-        import "google/protobuf/descriptor.proto";
-        message Version { optional int32 major = 1; optional int32 minor = 2; optional int32 patch = 3;
-            optional string suffix = 4; }
-        message CodeGeneratorRequest { repeated string file_to_generate = 1; optional string parameter = 2;
-            optional Version compiler_version = 3; repeated FileDescriptorProto proto_file = 15;
-            repeated FileDescriptorProto source_file_descriptors = 17; }
-        message CodeGeneratorResponse { optional string error = 1; optional uint64 supported_features = 2;
-            optional int32 minimum_edition = 3; optional int32 maximum_edition = 4; repeated File file = 15;
-            message File { optional string name = 1; optional string insertion_point = 2;
-                optional string content = 15; optional GeneratedCodeInfo generated_code_info = 16; }
-            enum Feature { FEATURE_NONE = 0; FEATURE_PROTO3_OPTIONAL = 1; FEATURE_SUPPORTS_EDITIONS = 2; } }
-        """,
         "google/protobuf/any.proto": "message Any { string type_url = 1; bytes value = 2; }",
         "google/protobuf/timestamp.proto": "message Timestamp { int64 seconds = 1; int32 nanos = 2; }",
         "google/protobuf/duration.proto": "message Duration { int64 seconds = 1; int32 nanos = 2; }",

@@ -5,7 +5,7 @@ enum BuiltInImports {
     private static let files: [String: LinkedFile] = {
         var files: [String: LinkedFile] = [:]
         for (path, declarations) in Self.declarations {
-            let syntax = path == Self.descriptorPath || path.hasSuffix("/plugin.proto") ? "proto2" : "proto3"
+            let syntax = path == Self.descriptorPath ? "proto2" : "proto3"
             let package = path.split(separator: "/").dropLast().joined(separator: ".")
             let text = "syntax = \"\(syntax)\"; package \(package); \(declarations)"
             do throws(SchemaError) {
