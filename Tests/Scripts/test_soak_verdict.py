@@ -107,7 +107,7 @@ def test_the_run_explains_only_the_lags_and_the_deletions_that_it_has_made(check
     assert verdict.is_caused_by_run(finding, {"behind"}, {"m-gone"}) == is_caused
 
 
-@pytest.mark.parametrize("value, is_caused", [("'dlq.jobs' has 3 new dead letters", True), ("it keeps 3 failed jobs", False)])
+@pytest.mark.parametrize("value, is_caused", [("'dlq.jobs' has 3 dead letters", True), ("it keeps 3 failed jobs", False)])
 def test_the_run_explains_dead_letters_and_no_kept_jobs(value, is_caused):
     assert verdict.is_caused_by_run({"check": "given-up", "value": value}, set(), set()) == is_caused
 

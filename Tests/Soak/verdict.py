@@ -128,7 +128,7 @@ def compare_with_calm(points, allowance, calm):
 def is_caused_by_run(finding, breached_rules, deleted_topics):
     """Whether a finding is about a tenant's lag, rejected jobs, a topic that was deleted at the source, or a drill's stray record."""
     if finding["check"] == "given-up":
-        return "new dead letter" in finding["value"]
+        return "dead letter" in finding["value"]
     if finding["check"] != "mirror":
         return finding["rule"] in breached_rules
     mirror, _, kind = finding["subject"].removeprefix("mirror ").partition(": ")

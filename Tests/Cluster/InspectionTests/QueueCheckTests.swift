@@ -1,5 +1,6 @@
 import Core
 import Inspection
+import Metadata
 import Testing
 
 @Suite("The check of share groups")
@@ -83,7 +84,7 @@ struct QueueCheckTests {
 
     /// The share groups have written so many letters to `dlq`. Only `q` may have a redrive.
     private static func givenUp(
-        written: [String: Int64], logs: [Range<Offset>]?, redrivenTo: Offset? = nil, isComplete: Bool = true
+        written: [String: Int64], logs: [Range<Offset>]?, settled: Range<Offset>? = nil, isComplete: Bool = true
     ) -> CheckResults {
         var groups: [GroupsView.Group] = []
         for (id, count) in written {
@@ -95,31 +96,41 @@ struct QueueCheckTests {
             group.isQueue = true
             groups.append(group)
         }
-        if let redrivenTo {
+        let reports: [PartitionReport]? = logs?.enumerated().map { index, log in
+            PartitionReport(
+                id: TopicIDPartition(topicID: .zero, partition: PartitionIndex(Int32(index))), start: log.lowerBound,
+                end: log.upperBound, bytes: 0, traffic: Traffic(bytesIn: 0, recordsIn: 0, bytesOut: 0))
+        }
+        if let settled, let first = reports?.first {
             let partition = TopicPartition(topic: "dlq", partition: 0)
-            let position = GroupsView.Position(partition: partition, committed: redrivenTo, unread: nil)
-            groups.append(GroupsView.Group(id: "q.apus-redrive", positions: [position]))
+            let position = GroupsView.Position(partition: partition, committed: settled.upperBound, unread: nil)
+            var redrive = GroupsView.Group(id: "q.apus-redrive", positions: [position])
+            redrive.settledFrom = [LogPlace(partition: first.id, offset: settled.lowerBound)]
+            groups.append(redrive)
         }
         var view = GroupsView(groups, isComplete: isComplete)
-        view.logs = { _ in logs }
+        view.logs = { _ in reports }
         return GivenUpCheck.results(of: view) { _ in "dlq" }
     }
 
-    @Test("dead letters are a finding until a redrive or retention has passed them, also after a restart")
-    func newLetters() {
-        func values(_ logs: [Range<Offset>], redrivenTo: Offset?) -> [String] {
-            Self.givenUp(written: ["q": 0], logs: logs, redrivenTo: redrivenTo).observations.map(\.value)
+    @Test("dead letters are a finding until a redrive or retention has removed all, also after a restart")
+    func waitingLetters() {
+        func values(_ logs: [Range<Offset>], settled: Range<Offset>?) -> [String] {
+            Self.givenUp(written: ["q": 0], logs: logs, settled: settled).observations.map(\.value)
         }
-        #expect(values([2..<5, 0..<1], redrivenTo: nil) == ["'dlq' has 4 new dead letters"])
-        #expect(values([2..<5, 0..<1], redrivenTo: 5) == ["'dlq' has 1 new dead letter"])
-        #expect(values([2..<5], redrivenTo: 5).isEmpty)
-        #expect(values([5..<5], redrivenTo: 1).isEmpty)
+        #expect(values([2..<5, 0..<1], settled: nil) == ["'dlq' has 4 dead letters"])
+        #expect(values([2..<5, 0..<1], settled: 0..<5) == ["'dlq' has 1 dead letter"])
+        #expect(values([2..<5], settled: 4..<5) == ["'dlq' has at least 1 dead letter"])
+        #expect(values([4..<5], settled: 4..<5).isEmpty)
+        #expect(values([2..<5], settled: 0..<5).isEmpty)
+        #expect(values([5..<5], settled: 0..<1).isEmpty)
     }
 
-    @Test("a shared dead-letter topic is a finding only of the groups that have written letters")
+    @Test("a shared dead-letter topic opens a finding only for groups that have written letters, and a restart ends none")
     func sharedLetters() {
         let results = Self.givenUp(written: ["q": 0, "r": 1], logs: [0..<1])
         #expect(results.observations.map(\.subject) == ["group r"])
+        #expect(results.unknownKeys == [FindingKey(check: "given-up", subject: "group q")])
     }
 
     @Test("dead letters are unknown without their leader, or without the coordinator of their redrive")

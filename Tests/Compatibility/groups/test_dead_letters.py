@@ -171,7 +171,10 @@ def test_letters_are_a_finding_until_they_are_discarded(cluster):
     queue = Queue(cluster, ["reject", "accept", "reject"])
     queue.create_dead_topic()
     queue.work(lambda: queue.is_at(3))
-    wait_until(lambda: queue.cause("given-up", "value") == f"'{queue.dead}' has 2 new dead letters", 30, "a finding counts them", 0.5)
+    wait_until(lambda: queue.cause("given-up", "value") == f"'{queue.dead}' has 2 dead letters", 30, "a finding counts them", 0.5)
+    newest = json.loads(queue.shell.run(f"groups dead-letters -g {queue.group} --json").stdout)["data"][-1]["id"]
+    queue.shell.run(f"groups redrive -g {queue.group} --letter {newest} --discard")
+    wait_until(lambda: queue.cause("given-up", "value").endswith("at least 1 dead letter"), 30, "the older letter still counts", 0.5)
     queue.shell.run(f"groups redrive -g {queue.group} --all --discard")
     wait_until(lambda: queue.cause("given-up") == "", 60, "the finding is resolved", 0.5)
 

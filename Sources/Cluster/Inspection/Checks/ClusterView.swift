@@ -77,6 +77,8 @@ package struct GroupsView: Sendable {
         package var hasAllPositions = true
         /// The topics of `positions` to which none of its members subscribes.
         package var leftTopics: Set<String> = []
+        /// As in `CoordinatedGroup`.
+        package var settledFrom: [LogPlace] = []
 
         package init(id: String, positions: [Position] = []) {
             self.id = id
@@ -149,8 +151,8 @@ package struct GroupsView: Sendable {
     package let groups: [Group]
     /// Whether all coordinators have answered, so that a missing group does not exist.
     package let isComplete: Bool
-    /// The offsets in each partition of a topic: none if it does not exist, and nil if a leader has not reported.
-    package var logs: @Sendable (_ topic: String) -> [Range<Offset>]? = { _ in nil }
+    /// The partitions of a topic by index: none if it does not exist, and nil if a leader has not reported.
+    package var logs: @Sendable (_ topic: String) -> [PartitionReport]? = { _ in nil }
 
     package init(_ groups: [Group], isComplete: Bool) {
         self.groups = groups.sorted { $0.id.utf8.lexicographicallyPrecedes($1.id.utf8) }
@@ -163,9 +165,11 @@ package struct GroupsView: Sendable {
         return self.groups[first...].lazy.prefix { $0.id.utf8.starts(with: prefix.utf8) }
     }
 
+    func group(_ id: String?) -> Group? { id.flatMap { id in self.groups(withPrefix: id).first { $0.id == id } } }
+
     /// The sum of a topic's end offsets; nil if a leader has not reported.
     package func endOffsets(of topic: String) -> Int64? {
-        self.logs(topic)?.reduce(Int64(0)) { $0 &+ $1.upperBound.rawValue }
+        self.logs(topic)?.reduce(Int64(0)) { $0 &+ $1.end.rawValue }
     }
 
     /// What a check sees in the share groups. Without an observation, a group is unknown until all its leaders answer.

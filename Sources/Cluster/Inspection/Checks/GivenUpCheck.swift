@@ -14,35 +14,39 @@ package enum GivenUpCheck {
         var unknown: Set<FindingKey> = []
         var results = view.resultsOfQueues(check: self.name) { group -> Observation? in
             guard let topic = letterTopic(group.id) else { return self.keptJobs(of: group) }
-            // In a shared topic, the records may all be the letters of other groups.
-            let hasWritten = group.positions.contains { ($0.delivery?.deadCount ?? 0) > 0 }
-            guard hasWritten || groupCounts[topic] == 1 else { return nil }
-            guard let count = self.newLetterCount(of: group.id, in: topic, view) else {
+            let waiting = self.waitingLetters(of: group.id, in: topic, view)
+            if waiting?.count == 0 { return nil }
+            // The records of a shared topic may all be of other groups, and a broker's count begins at its start.
+            let isShared: Bool = groupCounts[topic] != 1
+            guard let waiting, !isShared || group.positions.contains(where: { $0.delivery?.deadCount ?? 0 > 0 }) else {
                 unknown.insert(FindingKey(check: self.name, subject: "group \(group.id)"))
                 return nil
             }
-            guard count > 0 else { return nil }
+            let amount = (waiting.isExact ? "" : "at least ") + Wording.count(waiting.count, "dead letter")
             return self.observation(
-                of: group, topics: [topic],
-                value: "\(Wording.topic(topic)) has \(Wording.count(count, "new dead letter"))",
+                of: group, topics: [topic], value: "\(Wording.topic(topic)) has \(amount)",
                 cause: "Members have rejected jobs, or have not finished them in share.delivery.count.limit deliveries."
-            )
+                    + (isShared ? " The letters of other groups count too, until a redrive with --all." : ""))
         }
         results.unknownKeys.formUnion(unknown)
         return results
     }
 
-    /// The records behind the last one that a redrive of the group has settled; nil if that is unknown.
-    private static func newLetterCount(of group: String, in topic: String, _ view: GroupsView) -> Int64? {
-        let id = RedriveGroup.id(for: group)
-        let redrive = view.groups(withPrefix: id).first { $0.id == id }
-        guard view.isComplete, redrive?.hasAllPositions != false, var logs = view.logs(topic) else { return nil }
-        for position in redrive?.positions ?? [] where position.partition.topic == topic {
-            let index = Int(position.partition.partition.rawValue)
-            guard logs.indices.contains(index) else { continue }
-            logs[index] = logs[index].clamped(to: position.committed..<Offset(Int64.max))
+    /// The records that no redrive of the group has settled; nil if that is unknown.
+    private static func waitingLetters(of group: String, in topic: String, _ view: GroupsView)
+        -> (count: Int64, isExact: Bool)?
+    {
+        let redrive = view.group(RedriveGroup.id(for: group)) ?? GroupsView.Group(id: "")
+        guard view.isComplete, redrive.hasAllPositions, let logs = view.logs(topic) else { return nil }
+        let commits = Dictionary(redrive.positions.map { ($0.partition, $0.committed) }) { $1 }
+        let settledFrom = Dictionary(redrive.settledFrom.map { ($0.partition, $0.offset) }) { $1 }
+        // A report does not tell how many letters a redrive has passed over.
+        let passedCount: Int = logs.count { settledFrom[$0.id] ?? 0 > $0.start }
+        let count = logs.reduce(Int64(passedCount)) { sum, log in
+            let committed: Offset = commits[TopicPartition(topic: topic, partition: log.id.partition)] ?? 0
+            return sum.addingClamped(max(0, log.end - max(log.start, committed)))
         }
-        return logs.reduce(Int64(0)) { $0.addingClamped($1.upperBound - $1.lowerBound) }
+        return (count, passedCount == 0)
     }
 
     private static func keptJobs(of group: GroupsView.Group) -> Observation? {

@@ -261,9 +261,3 @@ extension ConnectorSupervisor {
         return seen
     }
 }
-
-extension GroupsView {
-    fileprivate func group(_ id: String?) -> Group? {
-        id.flatMap { id in self.groups(withPrefix: id).first { $0.id == id } }
-    }
-}

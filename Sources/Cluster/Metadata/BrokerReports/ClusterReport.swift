@@ -45,6 +45,8 @@ package struct GroupSummary: Hashable, Sendable {
     package var hasAllPositions = true
     /// The topics of `positions` to which none of its members subscribes.
     package var leftTopics: [String] = []
+    /// As in `CoordinatedGroup`.
+    package var settledFrom: [LogPlace] = []
 
     /// Whether it is a share group.
     package var isQueue: Bool { self.type == "share" }
@@ -183,6 +185,7 @@ package final class ClusterReport: Sendable {
                     coordinator: broker, members: group.members, rebalances: group.rebalances,
                     lastRebalance: group.lastRebalance, positions: [], lag: .unknown)
                 summary.leftTopics = group.leftTopics
+                summary.settledFrom = group.settledFrom
                 if summary.isQueue {
                     summary.hasAllPositions = queues.hasAllPositions(of: id)
                     summary.positions = queues.positions(of: id).compactMap { stored in

@@ -15,6 +15,8 @@ package struct CoordinatedGroup: Hashable, Sendable {
     package var commits: [ReportedCommit]?
     /// The topics with positions to which none of its members subscribes. `CoordinatedGroups` encodes them.
     package var leftTopics: [String] = []
+    /// Of a `RedriveGroup`: the letters from here up to the committed offset are settled, and the one before is not.
+    package var settledFrom: [LogPlace] = []
 
     package init(
         id: String, type: String, state: String, protocolType: String, members: Int, rebalances: Int,
@@ -31,7 +33,7 @@ package struct CoordinatedGroup: Hashable, Sendable {
     }
 }
 
-/// A coordinator's answer. The left topics follow all groups in the payload.
+/// A coordinator's answer. The left topics and `settledFrom` follow all groups in the payload.
 package struct CoordinatedGroups: Equatable, Sendable {
     package var groups: [CoordinatedGroup]
 

@@ -185,6 +185,11 @@ package final class BrokerReporter: NodeComponent {
                 members: group.memberCount, rebalances: rebalances.count { $0.time >= since },
                 lastRebalance: rebalances.last.map(Rebalance.init), commits: commits)
             reported.leftTopics = group.leftTopics
+            guard RedriveGroup.matches(group.id.text) else { return reported }
+            reported.settledFrom = (group.commits ?? []).compactMap { commit -> LogPlace? in
+                guard let last = RedriveProgress(text: commit.metadata)?.settled.ranges.last else { return nil }
+                return LogPlace(commit.partition, offset: last.lowerBound, in: image)
+            }
             return reported
         }
     }

@@ -20,7 +20,7 @@ extension InspectorParts.Environment {
         } measure: {
             sampler.measure(on: loop, completion: $0)
         } collect: { completion in
-            Task { completion(await ReportedFigures(collecting: reports, image: metadata.current.image)) }
+            Task { completion(await GroupsView(collecting: reports, image: metadata.current.image)) }
         }
         let file = SavedStateFile(
             in: configuration.metadataLog.directory, files: platform.fileSystem, pool: platform.pool, log: log)

@@ -1,6 +1,7 @@
 import API
 package import Administration
 import Client
+import Coordination
 import Core
 import Metadata
 import Wire

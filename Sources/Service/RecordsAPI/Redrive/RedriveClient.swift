@@ -1,6 +1,7 @@
 import API
 import Administration
 import Client
+import Coordination
 import Core
 import Messages
 import Metadata

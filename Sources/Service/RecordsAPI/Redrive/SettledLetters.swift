@@ -1,5 +1,6 @@
 import API
 import Administration
+import Coordination
 import Core
 
 /// What a pass knows of the letters that have left the list. It is derived from the stored progress and

@@ -68,11 +68,11 @@ final class SimulatedEnvironment: @unchecked Sendable {
             guard self.collected != nil else {
                 var all = self.groups.groups
                 if let group = self.sinkGroup() { all.append(group) }
-                return completion(ReportedFigures(groups: GroupsView(all, isComplete: self.groups.isComplete)))
+                return completion(GroupsView(all, isComplete: self.groups.isComplete))
             }
             reports.collect { groups, image in
                 self.collected?(groups, image)
-                completion(ReportedFigures(groups: groups))
+                completion(groups)
             }
         }
         environment.savedState = InspectorParts.SavedState(contents: self.savedStates[broker] ?? []) {

@@ -1,5 +1,6 @@
 import Core
 import Inspection
+import Metadata
 import Testing
 
 private struct Context: RuleContext {
@@ -218,7 +219,9 @@ struct RuleCheckTests {
             var view = GroupsView([], isComplete: true)
             view.logs = { _ in
                 guard let end else { return nil }
-                return [Offset(0)..<end]
+                let id = TopicIDPartition(topicID: .zero, partition: 0)
+                let traffic = Traffic(bytesIn: 0, recordsIn: 0, bytesOut: 0)
+                return [PartitionReport(id: id, start: 0, end: end, bytes: 0, traffic: traffic)]
             }
             let results = check.results([rule], of: view, Context(), at: Self.time(minute))
             letters += results.observations.isEmpty ? (results.unknownKeys.isEmpty ? "." : "?") : "w"

@@ -43,7 +43,7 @@ struct ReleasedPayloadTests {
         try self.check(
             CoordinatedGroups([group]),
             is: "000202670274027302700204010a0c02630272010e010200000000000000010000000000000002060810",
-            appending: "0201")
+            appending: "02010201")
         var log = UnreadLog(start: 1, end: 3, stableEnd: 2, first: .data(6), bytes: 4, logBytes: 5)
         log.skipped = 7
         try self.check(UnreadLogs([nil, log]), is: "0003000102060401080a010c03000e", appending: "030000030000")

@@ -8,6 +8,7 @@ package struct GroupOutline: Equatable, Sendable {
         package var offset: Offset
         /// None for a partition with neither an owner nor a commit, whose offset is 0.
         package var time: Timestamp
+        package var metadata = ""
     }
 
     package var id: GroupID
@@ -70,7 +71,7 @@ extension GroupCoordinator {
             return offsets.entries.map {
                 GroupOutline.Commit(
                     partition: TopicPartition(topic: name, partition: $0.partition), offset: $0.offset,
-                    time: $0.commitTimestamp)
+                    time: $0.commitTimestamp, metadata: $0.metadata)
             }
         }
         let unread = entry.group.unownedPartitions(in: image).subtracting(commits.lazy.map(\.partition))

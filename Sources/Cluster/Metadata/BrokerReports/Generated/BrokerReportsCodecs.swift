@@ -157,11 +157,19 @@ extension CoordinatedGroups: ReportPart {
                 if index < self.groups.count { self.groups[index].leftTopics = value }
             }
         }
+        if !reader.isAtEnd {
+            for index in 0..<(try reader.count()) {
+                let value = try [LogPlace](from: &reader)
+                if index < self.groups.count { self.groups[index].settledFrom = value }
+            }
+        }
     }
     package func encode(into writer: inout PartWriter) {
         (self.groups as [CoordinatedGroup]).encode(into: &writer)
         writer.put(count: self.groups.count)
         for element in self.groups { (element.leftTopics as [String]).encode(into: &writer) }
+        writer.put(count: self.groups.count)
+        for element in self.groups { (element.settledFrom as [LogPlace]).encode(into: &writer) }
     }
 }
 

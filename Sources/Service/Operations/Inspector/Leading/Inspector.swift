@@ -21,18 +21,18 @@ final class Inspector: @unchecked Sendable {
         var controllers: [NodeID: ClusterView.Answer] = [:]
         var voters: [ClusterView.Voter]?
         /// Nil unless the inspection is a whole one.
-        var figures: ReportedFigures?
+        var groups: GroupsView?
         var others: CheckResults
 
         enum Part: Sendable {
             case broker(NodeID, ClusterView.Answer)
             case quorum([ClusterView.Voter]?, controllers: [NodeID: ClusterView.Answer])
             case disks([Observation])
-            case figures(ReportedFigures)
+            case groups(GroupsView)
         }
 
         init(_ parts: [Part], _ scope: InspectionSchedule.Scope, others: CheckResults) {
-            if scope == .whole { self.figures = ReportedFigures(groups: GroupsView([], isComplete: false)) }
+            if scope == .whole { self.groups = GroupsView([], isComplete: false) }
             self.others = others
             for part in parts {
                 switch part {
@@ -41,7 +41,7 @@ final class Inspector: @unchecked Sendable {
                     self.voters = voters
                     self.controllers = controllers
                 case .disks(let seen): self.others.observations += seen
-                case .figures(let figures): self.figures = figures
+                case .groups(let groups): self.groups = groups
                 }
             }
         }
@@ -176,7 +176,7 @@ final class Inspector: @unchecked Sendable {
             for (index, id) in controllers.enumerated() { self.askForHealth(of: id) { answers.add($0, at: index) } }
         }
         self.askBlockedBrokers(in: image) { collected.add(.disks($0), at: brokers.count + 1) }
-        if scope == .whole { self.parts.environment.collect { collected.add(.figures($0), at: brokers.count + 2) } }
+        if scope == .whole { self.parts.environment.collect { collected.add(.groups($0), at: brokers.count + 2) } }
     }
 
     /// A broker that was fenced for a hung disk can name the disk. Its other observations may rest on old metadata.
@@ -246,10 +246,10 @@ final class Inspector: @unchecked Sendable {
             minInsyncReplicas: self.parts.configuration.topicDefaults.minInsyncReplicas)
         (view.answers, view.controllers, view.voters) = (gathered.answers, gathered.controllers, gathered.voters)
         let rights = OwnersRights(image, authorizer: self.parts.authorizer, configuration: self.parts.configuration)
-        var results = self.term.results(of: view, groups: gathered.figures?.groups, rules: rules, rights)
+        var results = self.term.results(of: view, groups: gathered.groups, rules: rules, rights)
         results.add(gathered.others)
-        if let figures = gathered.figures,
-            let assessment = self.term.assessment(of: view, groups: figures.groups, now: self.parts.loop.now)
+        if let groups = gathered.groups,
+            let assessment = self.term.assessment(of: view, groups: groups, now: self.parts.loop.now)
         {
             self.history.keep(HistoryRecord(kind: .assessment, time: time, value: assessment.json))
         }

@@ -75,7 +75,7 @@ package struct InspectorParts: Sendable {
     package struct Environment: Sendable {
         /// Called on the service loop. Both completions may be called on any thread.
         var measure: @Sendable (@escaping @Sendable (NodeSample) -> Void) -> Void
-        var collect: @Sendable (@escaping @Sendable (ReportedFigures) -> Void) -> Void
+        var collect: @Sendable (@escaping @Sendable (GroupsView) -> Void) -> Void
         var post: Post
         var calendar: ReportCalendar
         /// Without one, a call for help ends with its process.
@@ -86,7 +86,7 @@ package struct InspectorParts: Sendable {
         package init(
             calendar: ReportCalendar, post: @escaping Post,
             measure: @escaping @Sendable (@escaping @Sendable (NodeSample) -> Void) -> Void,
-            collect: @escaping @Sendable (@escaping @Sendable (ReportedFigures) -> Void) -> Void
+            collect: @escaping @Sendable (@escaping @Sendable (GroupsView) -> Void) -> Void
         ) {
             self.calendar = calendar
             self.post = post

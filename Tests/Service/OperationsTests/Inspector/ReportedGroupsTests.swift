@@ -5,7 +5,7 @@ import Testing
 
 @testable import Metadata
 
-@Suite struct ReportedFiguresTests {
+@Suite struct ReportedGroupsTests {
     @Test(
         "The last rebalance of a group has its cause, also if no member caused it",
         arguments: [("", "topics changed"), ("Member m", "topics changed (Member m)")])

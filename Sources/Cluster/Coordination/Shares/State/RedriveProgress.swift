@@ -7,17 +7,24 @@ import Wire
 /// earliest offset and the letters of an attempt.
 package struct RedriveProgress: Equatable, Sendable {
     /// A batch of jobs that may or may not be stored. No other batch has its producer id and epoch.
-    struct Attempt: Equatable, Sendable {
-        var producer: ProducerID
-        var epoch: ProducerEpoch
+    package struct Attempt: Equatable, Sendable {
+        package var producer: ProducerID
+        package var epoch: ProducerEpoch
         /// The high watermark of the jobs' partition before the batch was first sent.
-        var earliest: Offset
-        var letters: OffsetRanges
+        package var earliest: Offset
+        package var letters: OffsetRanges
+
+        package init(producer: ProducerID, epoch: ProducerEpoch, earliest: Offset, letters: OffsetRanges) {
+            self.producer = producer
+            self.epoch = epoch
+            self.earliest = earliest
+            self.letters = letters
+        }
     }
 
     /// Letters that were sent back or discarded, and offsets without a letter of the group.
     package var settled = OffsetRanges()
-    var attempt: Attempt?
+    package var attempt: Attempt?
 
     /// Of the usual 4 KiB of metadata, this leaves room for one more window, its attempt, and chosen letters.
     private static let passedBytesMax = 1536
@@ -44,7 +51,7 @@ package struct RedriveProgress: Equatable, Sendable {
     }
 
     /// Whether a pass may leave more failed letters behind. In full metadata, no attempt could ever close a gap.
-    func hasRoom(toPass offset: Offset) -> Bool {
+    package func hasRoom(toPass offset: Offset) -> Bool {
         var passed = RedriveProgress()
         passed.settled = OffsetRanges(self.settled.ranges.filter { $0.lowerBound < offset })
         return passed.text.utf8.count <= Self.passedBytesMax
@@ -74,9 +81,9 @@ package struct OffsetRanges: Hashable, Sendable {
     }
 
     /// The offset after the last one; 0 if the set is empty.
-    var end: Offset { self.ranges.last?.upperBound ?? 0 }
+    package var end: Offset { self.ranges.last?.upperBound ?? 0 }
 
-    func contains(_ offset: Offset) -> Bool { self.ranges.contains { $0.contains(offset) } }
+    package func contains(_ offset: Offset) -> Bool { self.ranges.contains { $0.contains(offset) } }
 
     /// Adds offsets, and joins the ranges that they touch.
     package mutating func insert(_ new: Range<Offset>) {

@@ -1,27 +1,19 @@
-package import Broker
+import Broker
 import Core
 package import Inspection
 package import Metadata
 
-/// What the brokers' reports tell an inspection.
-package struct ReportedFigures: Sendable {
-    var groups: GroupsView
-
-    package init(groups: GroupsView) { self.groups = groups }
-
-    /// Asks all brokers.
-    package init(collecting reports: ReportKeeper, image: MetadataImage) async {
+extension GroupsView {
+    /// Asks all brokers for their reports.
+    init(collecting reports: ReportKeeper, image: MetadataImage) async {
         let figures = await reports.collect()
         let coordinators = Set((image.topic(named: InternalTopic.offsets)?.partitions ?? []).map(\.leader))
         let isComplete = !coordinators.contains(.none) && coordinators.isDisjoint(with: figures.report.missingBrokers)
-        self.groups = GroupsView(figures.groups.map(GroupsView.Group.init), isComplete: isComplete)
-        self.groups.logs = { name in
+        self.init(figures.groups.map(GroupsView.Group.init), isComplete: isComplete)
+        self.logs = { name in
             guard let topic = image.topic(named: name) else { return [] }
-            let logs: [Range<Offset>] = topic.partitionIndexes.compactMap { index -> Range<Offset>? in
-                guard let log = figures.partition(TopicIDPartition(topicID: topic.id, partition: index)) else {
-                    return nil
-                }
-                return min(log.start, log.end)..<log.end
+            let logs: [PartitionReport] = topic.partitionIndexes.compactMap {
+                figures.partition(TopicIDPartition(topicID: topic.id, partition: $0))
             }
             return logs.count == topic.partitions.count ? logs : nil
         }
@@ -38,6 +30,7 @@ extension GroupsView.Group {
         self.lastRebalance = summary.lastRebalance.map { $0.reason.isEmpty ? $0.cause : "\($0.cause) (\($0.reason))" }
         self.hasAllPositions = summary.hasAllPositions
         self.leftTopics = Set(summary.leftTopics)
+        self.settledFrom = summary.settledFrom
     }
 }
 

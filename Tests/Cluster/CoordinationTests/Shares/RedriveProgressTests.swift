@@ -1,5 +1,5 @@
+import Coordination
 import Core
-import RecordsAPI
 import Testing
 
 struct RedriveProgressTests {
