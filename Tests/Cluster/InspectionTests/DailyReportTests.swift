@@ -1,4 +1,5 @@
 import Core
+import Metadata
 import Testing
 
 @testable import Inspection
@@ -48,12 +49,10 @@ struct DailyReportTests {
         let report = self.report(["a": ".."], findings: [Finding(seen, since: 20_000)])
         let html = ReportDocument(report, calendar: Self.calendar).html
         #expect(html.contains("<b>group &lt;b&gt;&amp;</b>") && html.contains("1 finding still open"))
-        #expect(
-            report.redacted { _ in
-                false
-            } mayDescribeTopic: { _ in
-                true
-            }.findings == [])
+        let counts: [Int] = [false, true].map { isOperator in
+            report.redacted(Visibility(isOperator: isOperator) { type, _ in type == .topic }).findings.count
+        }
+        #expect(counts == [0, 1])
     }
 
     @Test("names the rule of a finding, and gives the remedy only while it is open")

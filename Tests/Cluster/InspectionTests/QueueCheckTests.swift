@@ -126,7 +126,8 @@ struct QueueCheckTests {
         #expect(values([5..<5], settled: 0..<1).isEmpty)
     }
 
-    @Test("a shared dead-letter topic opens a finding only for groups that have written letters, and a restart ends none")
+    @Test(
+        "a shared dead-letter topic opens a finding only for groups that have written letters, and a restart ends none")
     func sharedLetters() {
         let results = Self.givenUp(written: ["q": 0, "r": 1], logs: [0..<1])
         #expect(results.observations.map(\.subject) == ["group r"])

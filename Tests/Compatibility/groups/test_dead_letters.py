@@ -167,6 +167,15 @@ def test_a_job_waits_for_a_usable_topic_and_a_finding_says_why(cluster):
     wait_until(lambda: queue.cause() == "", 60, "the finding is resolved", 0.5)
 
 
+def test_the_records_of_an_ordinary_topic_are_no_letters(cluster):
+    queue = Queue(cluster, ["reject"])
+    queue.create_dead_topic({ENABLE: "false"})
+    write(cluster, queue.dead, ["private"])
+    queue.work(lambda: queue.metric("jobs_waiting", "reason"))
+    queue.await_cause("takes no dead letters")
+    assert queue.cause("given-up") == ""
+
+
 def test_letters_are_a_finding_until_they_are_discarded(cluster):
     queue = Queue(cluster, ["reject", "accept", "reject"])
     queue.create_dead_topic()

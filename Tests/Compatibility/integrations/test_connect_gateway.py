@@ -137,6 +137,7 @@ def test_only_readers_of_the_records_see_a_message_that_can_quote_them(cluster, 
         gateway.allow_alice(right)
     wait_until(lambda: gateway("GET", DB, user=alice)[0] == 200, 10, "the ACLs hold")
     assert not is_quoted()
+    assert gateway("GET", f"{DB}/topics", user=alice)[1] == {"db": {"topics": ["cards"] if topics["topics"] else []}}
     grant("coupons" if topics["topics"] else "*")
     assert is_quoted()
     if topics["topics"]:

@@ -186,7 +186,7 @@ def test_commands_name_the_option_at_fault(cluster):
         ("alerts add r --group g --records 1 --for 30d", 1, "--for: must be"),
         ("alerts add r --group g --stalled --window 0", 1, "--window: must be"),
         ("alerts add r --group g --records 1 --receiver missing", 1, "--receiver: there is no receiver"),
-        ("alerts silence broker", 1, "there is no rule 'broker' on a group that you may read; a check has that name"),
+        ("alerts silence broker", 1, "there is no rule 'broker' that you may see; a check has that name"),
         ("alerts silence --check broker --subject 2", 1, "--subject: must be as findings show it, such as 'broker 2'"),
         ("alerts silence --check broker --for 60d", 2, "apus alerts silence: --for 60d: expected at most 31 days"),
         ("report --month december", 1, "--month: must be a month such as"),

@@ -177,6 +177,9 @@ struct GroupKindRouteTests {
             try api.play(
                 #"""
                 until acme: GET findings -> 200 data.check=[given-up]
+                until acme: GET reports/today -> 200 findings.check=[given-up]
+                acme: POST alerts/silences {"check":"given-up","subject":"group q","duration_seconds":60} -> 201
+                acme: GET alerts/silences -> 200 data.check=[given-up]
                 GET group?id=q -> 200 offsets.given_up=[3]; offsets.last_given_up=[2]; lag.records=3
                 bob: GET group/dead-letters?id=q&limit=2 -> 200 data.id=[t:0:0,t:0:1]; data.time=[null,null];
                     data.delivery_count=[2,2]; cursor=0:2-9223372036854775807

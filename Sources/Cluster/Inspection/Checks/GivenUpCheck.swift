@@ -7,7 +7,7 @@ package enum GivenUpCheck {
 
     private static let topicsMax = 10
 
-    /// - Parameter letterTopic: the dead-letter topic of a group; nil if the group keeps its failed jobs.
+    /// - Parameter letterTopic: the dead-letter topic of a group; nil if it has none.
     package static func results(of view: GroupsView, letterTopic: (_ group: String) -> String?) -> CheckResults {
         let topics: [String] = view.groups.filter(\.isQueue).compactMap { letterTopic($0.id) }
         let groupCounts: [String: Int] = Dictionary(topics.map { ($0, 1) }, uniquingKeysWith: +)
@@ -67,5 +67,13 @@ package enum GivenUpCheck {
         seen.group = group.id
         seen.topics = Array(Set(topics).sorted().prefix(self.topicsMax))
         return seen
+    }
+}
+
+extension MetadataImage {
+    /// The group's dead-letter topic, if it takes letters. A group can name any topic, also that of another account.
+    func topicWithLetters(ofGroup group: String) -> String? {
+        guard let topic = self.deadLetterTopic(ofGroup: group) else { return nil }
+        return DeadLetterConfigKey.takesLetters(self.configuration(of: .topic(topic))) ? topic : nil
     }
 }

@@ -1,4 +1,5 @@
 package import Core
+package import Metadata
 
 /// A problem that has lasted long enough to be reported.
 package struct Finding: Hashable, Sendable {
@@ -49,15 +50,29 @@ package struct Finding: Hashable, Sendable {
     }
 }
 
+/// What a user may see of findings and reports.
+package struct Visibility {
+    let isOperator: Bool
+    let mayDescribe: (ResourceType, _ name: String) -> Bool
+
+    package init(isOperator: Bool, mayDescribe: @escaping (ResourceType, _ name: String) -> Bool) {
+        self.isOperator = isOperator
+        self.mayDescribe = mayDescribe
+    }
+}
+
 extension Finding {
-    /// The finding without the topics that a reader may not describe; nil if it is about such a group, or from a rule
-    /// on such a topic.
-    package func redacted(mayDescribeGroup: (String) -> Bool, mayDescribeTopic: (String) -> Bool) -> Finding? {
+    /// The finding without the topics that a user may not describe; nil if it is about such a group, or from a rule on
+    /// such a topic. Operators see the findings of all checks, as their default receivers do.
+    package func redacted(_ user: Visibility) -> Finding? {
         let seen = self.observation
-        guard seen.group.map(mayDescribeGroup) ?? true else { return nil }
-        if seen.group == nil, seen.rule != nil, !seen.topics.allSatisfy(mayDescribeTopic) { return nil }
+        if let group = seen.group {
+            guard (user.isOperator && seen.rule == nil) || user.mayDescribe(.group, group) else { return nil }
+        } else if seen.rule != nil {
+            guard seen.topics.allSatisfy({ user.mayDescribe(.topic, $0) }) else { return nil }
+        }
         var shown = self
-        shown.observation = seen.hidingTopics(unless: mayDescribeTopic)
+        shown.observation = seen.hidingTopics { user.mayDescribe(.topic, $0) }
         return shown
     }
 }

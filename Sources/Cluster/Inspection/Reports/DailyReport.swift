@@ -1,4 +1,5 @@
 package import Core
+import Metadata
 
 /// The report of one day.
 package struct DailyReport: Hashable, Sendable {
@@ -43,16 +44,13 @@ package struct DailyReport: Hashable, Sendable {
     static let findingsMax = 100
 
     /// The report without the groups and topics that a reader may not describe.
-    package func redacted(mayDescribeGroup: (String) -> Bool, mayDescribeTopic: (String) -> Bool) -> DailyReport {
+    package func redacted(_ user: Visibility) -> DailyReport {
         var shown = self
-        shown.findings = self.findings.compactMap {
-            $0.redacted(mayDescribeGroup: mayDescribeGroup, mayDescribeTopic: mayDescribeTopic)
-        }
-        shown.assessment.lags.removeAll { !mayDescribeGroup($0.group) }
+        shown.findings = self.findings.compactMap { $0.redacted(user) }
+        shown.assessment.lags.removeAll { !user.mayDescribe(.group, $0.group) }
         shown.assessment.advice = self.assessment.advice.map { advice in
-            Advice(
-                kind: advice.kind,
-                text: Wording.hiding(Set(advice.topics.filter { !mayDescribeTopic($0) }), in: advice.text))
+            let hidden = Set(advice.topics.filter { !user.mayDescribe(.topic, $0) })
+            return Advice(kind: advice.kind, text: Wording.hiding(hidden, in: advice.text))
         }
         return shown
     }

@@ -169,9 +169,8 @@ enum AlertsCommand {
             case .records: "lag above \(Wording.count(threshold ?? 0, "record"))"
             case .bytes: "lag above \(Wording.bytes(threshold ?? 0))"
             case .seconds: "lag above \(time ?? "")"
-            case .stalled: "stalled" + (time.map { " for \($0)" } ?? "")
+            case .stalled, .silent: rule.shown("measure") + (time.map { " for \($0)" } ?? "")
             case .expiring: "expiring" + (time.map { " within \($0)" } ?? "")
-            case .silent: "silent" + (time.map { " for \($0)" } ?? "")
             case nil: rule.shown("measure")
             }
         return condition + (rule.count("for_seconds") ?? 0 > 0 ? ", after \(rule.duration("for_seconds"))" : "")

@@ -122,7 +122,12 @@ package struct ConnectRoutes: Sendable {
                 let mayChange: Bool = session.call.allows(.alterConfigs, on: .group, session.cluster.group)
                 return try await session.call.compute { secrets.shown(offsets: body, mayChange: mayChange) }
             },
-            self.read("/topics", "listConnectorTopics", .describe, "List the topics in use.") { _, body, _ in body },
+            self.read("/topics", "listConnectorTopics", .describe, "List the topics in use.") { session, body, name in
+                let topics: [JSONValue] = (body[name]?["topics"]?.array ?? []).filter {
+                    session.call.allows(.describe, on: .topic, $0.string ?? "")
+                }
+                return .object([name: .object(["topics": .array(topics)])])
+            },
         ]
     }
 

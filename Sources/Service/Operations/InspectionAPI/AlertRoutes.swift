@@ -4,7 +4,8 @@ import Core
 import Inspection
 import Metadata
 
-/// Rules, their findings, and silences. A rule needs Read on its group, and only its owner or an operator changes it.
+/// Rules, their findings, and silences. A rule needs Read on its group and Describe on its topic, and only its owner or an
+/// operator changes it.
 struct AlertRoutes: Sendable {
     let service: InspectorService?
 
@@ -47,8 +48,12 @@ struct AlertRoutes: Sendable {
         var state = try await self.service.running.state()
         state.rules.removeAll { !call.maySee($0) }
         let names = Set(state.rules.map(\.name))
-        state.findings.removeAll { $0.observation.rule.map(names.contains) != true || call.redacted($0) == nil }
+        let visibility = call.visibility
+        state.findings.removeAll {
+            $0.observation.rule.map(names.contains) != true || $0.redacted(visibility) == nil
+        }
         state.silences.removeAll { silence in
+            if silence.rule == nil, call.isOperator { return false }
             // The subject of a silence can name a group.
             let group = silence.subject.flatMap { $0.hasPrefix("group ") ? String($0.dropFirst("group ".count)) : nil }
             return !(silence.rule.map(names.contains) ?? call.allows(.describe, on: .cluster))
@@ -60,8 +65,7 @@ struct AlertRoutes: Sendable {
     private func rule(named name: String, field: String, _ call: Call) async throws -> AlertRule {
         guard let rule = try await self.state(for: call).rules.first(where: { $0.name == name }) else {
             let hint = self.service?.checks.contains(name) == true ? "; a check has that name" : ""
-            throw APIError.notFound(
-                "there is no rule '\(name.excerpt)' on a group that you may read\(hint)", field: field)
+            throw APIError.notFound("there is no rule '\(name.excerpt)' that you may see\(hint)", field: field)
         }
         try call.requireOwner(rule.owner, to: "remove or silence this rule")
         return rule
@@ -79,10 +83,7 @@ struct AlertRoutes: Sendable {
     // MARK: - Rules
 
     private var rules: Route {
-        Route(
-            .get, "/apus/v1/alerts/rules", id: "listAlertRules", tag: Self.tag,
-            "List the rules on groups that you may read."
-        ) { r in
+        Route(.get, "/apus/v1/alerts/rules", id: "listAlertRules", tag: Self.tag, "List the rules you may see.") { r in
             r.returns(Self.rule.data("AlertRuleList")) { call in
                 let state = try await self.state(for: call)
                 let counts = Dictionary(state.findings.map { ($0.observation.rule, 1) }, uniquingKeysWith: +)

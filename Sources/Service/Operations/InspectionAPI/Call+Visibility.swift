@@ -68,34 +68,22 @@ extension Call {
         return rule.topic.map { self.allows(.describe, on: .topic, $0) } ?? true
     }
 
-    /// Operators see all findings of the cluster's own checks, as their default receivers do.
-    func redacted(_ finding: Finding) -> Finding? {
-        finding.redacted {
-            self.allows(.describe, on: .group, $0) || (finding.observation.rule == nil && self.isOperator)
-        } mayDescribeTopic: {
-            self.allows(.describe, on: .topic, $0)
-        }
-    }
-
-    func redacted(_ report: DailyReport) -> DailyReport {
-        report.redacted {
-            self.allows(.describe, on: .group, $0)
-        } mayDescribeTopic: {
-            self.allows(.describe, on: .topic, $0)
-        }
+    var visibility: Visibility {
+        Visibility(isOperator: self.isOperator) { self.allows(.describe, on: $0, $1) }
     }
 
     /// The findings that the caller may see, as they are at `now`.
     func shown(_ findings: [Finding], in state: InspectorState?, at now: Timestamp) -> [ShownFinding] {
         let account = Account(of: self.owner.principal)
         let silences = state?.silences ?? []
+        let visibility = self.visibility
         let recovering = Set(state?.recovering ?? [])
         return findings.compactMap { finding in
             let isOpen = finding.resolvedAt == nil
             let isSilenced = isOpen && silences.contains { $0.covers(finding.observation, at: now) }
             let isRecovering = isOpen && recovering.contains(finding.id)
             let isForeign = finding.isOfTenant && finding.observation.tenant.map { Account(of: $0) } != account
-            return self.redacted(finding).map {
+            return finding.redacted(visibility).map {
                 ShownFinding(
                     finding: $0, isSilenced: isSilenced, isRecovering: isRecovering, isForeign: isForeign, now: now)
             }

@@ -87,7 +87,7 @@ package struct InspectionRoutes: Sendable {
         return Findings(
             state: state,
             shown: call.shown(findings.sorted(by: Finding.isMoreUrgent), in: state, at: service.now),
-            pending: (state?.pending ?? []).compactMap(call.redacted))
+            pending: (state?.pending ?? []).compactMap { $0.redacted(call.visibility) })
     }
 
     private var availability: Route {
@@ -194,6 +194,6 @@ package struct InspectionRoutes: Sendable {
             throw APIError.notFound(
                 "there is no report for \(date); reports begin with inspection, and are kept for 100 days")
         }
-        return call.redacted(report)
+        return report.redacted(call.visibility)
     }
 }

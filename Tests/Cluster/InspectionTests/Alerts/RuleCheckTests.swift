@@ -249,7 +249,7 @@ struct RuleCheckTests {
         seen.topics = ["t"]
         let finding = Finding(seen, since: 0)
         let shown: [Finding?] = [true, false].map { mayDescribe in
-            finding.redacted(mayDescribeGroup: { _ in true }, mayDescribeTopic: { _ in mayDescribe })
+            finding.redacted(Visibility(isOperator: true) { _, _ in mayDescribe })
         }
         #expect(shown == [finding, nil])
     }

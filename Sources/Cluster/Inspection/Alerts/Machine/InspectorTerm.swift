@@ -47,7 +47,7 @@ package struct InspectorTerm: Sendable {
         self.adviser.take(groups)
         results.add(ClusterChecks.results(of: groups))
         results.add(QueueCheck.results(of: groups, pace: self.pace, at: view.time))
-        results.add(GivenUpCheck.results(of: groups, letterTopic: view.image.deadLetterTopic(ofGroup:)))
+        results.add(GivenUpCheck.results(of: groups, letterTopic: view.image.topicWithLetters(ofGroup:)))
         results.add(DeadLetterCheck.results(of: groups, pace: self.pace))
         results.add(self.rules.results(rules, of: groups, context, at: view.time))
         results.add(self.silentTopics.results(rules, of: groups, context, at: view.time))

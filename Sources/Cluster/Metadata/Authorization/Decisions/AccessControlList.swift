@@ -150,16 +150,23 @@ package struct AccessControlList: Sendable {
     }
 
     func principals(granted operation: AccessOperation, on type: ResourceType, _ name: String) -> [String] {
-        var granted: [String] = []
+        self.principals(with: .allow, operation, on: type, name)
+    }
+
+    /// The principals that have such an ACL for any host.
+    package func principals(
+        with permission: AccessPermission, _ operation: AccessOperation, on type: ResourceType, _ name: String
+    ) -> [String] {
+        var found: [String] = []
         self.forEachPattern(covering: type, name) { principals in
             for (principal, hosts) in principals {
                 let rules = hosts.flatMap(\.value)
-                if rules.contains(where: { $0.permission == .allow && $0.operations.allows(operation) }) {
-                    granted.append(principal.text)
+                if rules.contains(where: { $0.permission == permission && $0.operations.allows(operation) }) {
+                    found.append(principal.text)
                 }
             }
         }
-        return granted
+        return found
     }
 
     /// Calls `body` with the ACLs of every pattern that matches a resource: its name, `*`, and prefixes of its name.

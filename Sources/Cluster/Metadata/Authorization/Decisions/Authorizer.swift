@@ -73,15 +73,8 @@ package struct Authorizer: Sendable {
     /// Whether every writer of a topic may describe the topic `other`. If no ACL names a writer, everyone counts as one.
     package func writers(of topic: String, mayDescribe other: String, in list: AccessControlList) -> Bool {
         // The groups and addresses of the writers are unknown, so any denial may apply to one of them.
-        var isDenied = false
-        list.forEachPattern(covering: .topic, Self.topic(other)) { entries in
-            for (_, hosts) in entries {
-                for rule in hosts.flatMap(\.value) where rule.permission == .deny {
-                    if rule.operations.allows(.describe) { isDenied = true }
-                }
-            }
-        }
-        guard !isDenied, let host = HostAddress("0.0.0.0") else { return false }
+        let denied: [String] = list.principals(with: .deny, .describe, on: .topic, Self.topic(other))
+        guard denied.isEmpty, let host = HostAddress("0.0.0.0") else { return false }
         var writers = list.principals(granted: .write, on: .topic, topic)
         if writers.isEmpty { writers = [AccessControlEntry.everyPrincipal] }
         return writers.allSatisfy { name in

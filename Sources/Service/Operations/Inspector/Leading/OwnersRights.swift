@@ -30,6 +30,7 @@ final class OwnersRights: RuleContext {
     }
 
     /// The account that also gets the findings about a cluster's connectors; nil if only operators may change them.
+    /// An account with a user who is denied Describe on the workers' group gets none.
     func tenant(of cluster: ConnectCluster) -> String? {
         let list = self.image.accessControl
         let accounts = list.accounts(granted: .alterConfigs, on: .group, cluster.group)
@@ -41,7 +42,9 @@ final class OwnersRights: RuleContext {
         guard !editors.isEmpty else { return nil }
         let named: String = Account(of: "User:\(cluster.name)").name.text
         let users: [String] = editors.filter { $0.hasPrefix("User:") && $0 != AccessControlEntry.everyPrincipal }
-        return users.contains(named) ? named : users.min() ?? named
+        let denied = Set(list.principals(with: .deny, .describe, on: .group, cluster.group).map { Account(of: $0) })
+        let candidates: [String] = (users.isEmpty ? [named] : users).filter { !denied.contains(Account(of: $0)) }
+        return candidates.contains(named) ? named : candidates.min()
     }
 
     private func allows(_ operation: AccessOperation, _ owner: AlertRule.Owner, _ type: ResourceType, _ name: String)
