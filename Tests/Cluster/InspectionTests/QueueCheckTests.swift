@@ -7,7 +7,7 @@ import Testing
 struct QueueCheckTests {
     private static let key = FindingKey(check: "queue", subject: "group q")
 
-    private static func results(_ deliveries: [GroupsView.Delivery?], isComplete: Bool = true) -> CheckResults {
+    private static func results(_ deliveries: [QueueDelivery?], isComplete: Bool = true) -> CheckResults {
         var group = GroupsView.Group(id: "q")
         group.isQueue = true
         for (index, delivery) in deliveries.enumerated() {
@@ -19,8 +19,13 @@ struct QueueCheckTests {
             of: GroupsView([group], isComplete: isComplete), pace: Pace(interval: .seconds(60)), at: 1_000_000)
     }
 
-    private static func delivery(inFlight: Int64, stalledFor: Int64?) -> GroupsView.Delivery {
-        GroupsView.Delivery(inFlightCount: inFlight, finishedCount: 2000 - inFlight, stalledFor: stalledFor)
+    private static func delivery(inFlight: Int64, stalledFor: Int64?) -> QueueDelivery {
+        var delivery = QueueDelivery(partition: TopicIDPartition(topicID: .zero, partition: 0))
+        delivery.inFlightCount = inFlight
+        delivery.finishedCount = 2000 - inFlight
+        delivery.stalledFor = stalledFor
+        delivery.jobs = QueueJobs(partition: delivery.partition)
+        return delivery
     }
 
     @Test("a group has one finding, which names the record that has stalled its partition longest")
@@ -59,7 +64,10 @@ struct QueueCheckTests {
             var position = GroupsView.Position(partition: partition, committed: 7, unread: nil)
             let problem: String? = wait == nil ? "no worker" : "it is full"
             position.delivery = Self.delivery(inFlight: 0, stalledFor: nil)
-            position.delivery?.letters = (3, wait, "dlq.jobs", problem)
+            position.delivery?.jobs?.awaitingLetterCount = 3
+            position.delivery?.jobs?.letterWait = wait
+            position.delivery?.jobs?.letterTopic = "dlq.jobs"
+            position.delivery?.jobs?.letterProblem = problem
             group.positions.append(position)
         }
         let view = GroupsView([group], isComplete: true)
@@ -91,7 +99,7 @@ struct QueueCheckTests {
             let partition = TopicPartition(topic: "jobs", partition: 0)
             var position = GroupsView.Position(partition: partition, committed: 7, unread: nil)
             position.delivery = Self.delivery(inFlight: 0, stalledFor: nil)
-            position.delivery?.deadCount = count
+            position.delivery?.jobs?.deadCount = count
             var group = GroupsView.Group(id: id, positions: [position])
             group.isQueue = true
             groups.append(group)

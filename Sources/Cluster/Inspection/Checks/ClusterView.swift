@@ -93,33 +93,12 @@ package struct GroupsView: Sendable {
         /// Nil if the leader has not answered.
         package var unread: Unread?
         /// Only for a share group; nil if the leader has not answered.
-        package var delivery: Delivery?
+        package var delivery: QueueDelivery?
 
         package init(partition: TopicPartition, committed: Offset, unread: Unread?) {
             self.partition = partition
             self.committed = committed
             self.unread = unread
-        }
-    }
-
-    /// The records from the start offset of a share group on that the leader has delivered.
-    package struct Delivery: Sendable {
-        package var inFlightCount: Int64
-        package var finishedCount: Int64
-        /// For how many milliseconds newer records have waited for the first one; nil if they do not.
-        package var stalledFor: Int64?
-        /// The records that the group keeps, because they have reached the limit of deliveries.
-        package var keptCount: Int64 = 0
-        /// The dead letters that the running brokers have written.
-        package var deadCount: Int64 = 0
-        /// The records that wait for their dead letters, and the milliseconds for which the first has waited: nil if
-        /// no worker has connected to the leader.
-        package var letters: (count: Int64, wait: Int64?, topic: String, problem: String?)?
-
-        package init(inFlightCount: Int64, finishedCount: Int64, stalledFor: Int64?) {
-            self.inFlightCount = inFlightCount
-            self.finishedCount = finishedCount
-            self.stalledFor = stalledFor
         }
     }
 

@@ -18,7 +18,8 @@ package enum GivenUpCheck {
             if waiting?.count == 0 { return nil }
             // The records of a shared topic may all be of other groups, and a broker's count begins at its start.
             let isShared: Bool = groupCounts[topic] != 1
-            guard let waiting, !isShared || group.positions.contains(where: { $0.delivery?.deadCount ?? 0 > 0 }) else {
+            let hasWritten: Bool = group.positions.contains { $0.delivery?.jobs?.deadCount ?? 0 > 0 }
+            guard let waiting, hasWritten || !isShared else {
                 unknown.insert(FindingKey(check: self.name, subject: "group \(group.id)"))
                 return nil
             }
@@ -50,9 +51,9 @@ package enum GivenUpCheck {
     }
 
     private static func keptJobs(of group: GroupsView.Group) -> Observation? {
-        let keeping = group.positions.filter { $0.delivery?.keptCount ?? 0 > 0 }
+        let keeping = group.positions.filter { $0.delivery?.givenUp?.count ?? 0 > 0 }
         guard !keeping.isEmpty else { return nil }
-        let count = keeping.reduce(Int64(0)) { $0.addingClamped($1.delivery?.keptCount ?? 0) }
+        let count = keeping.reduce(Int64(0)) { $0.addingClamped($1.delivery?.givenUp?.count ?? 0) }
         return self.observation(
             of: group, topics: keeping.map(\.partition.topic), value: "it keeps \(Wording.count(count, "failed job"))",
             cause: "No member has accepted or rejected them in share.delivery.count.limit deliveries.")

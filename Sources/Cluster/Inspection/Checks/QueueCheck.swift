@@ -1,4 +1,5 @@
 package import Core
+import Metadata
 
 /// Finds share groups in which an unfinished record holds up its partition.
 ///

@@ -42,19 +42,15 @@ enum DeadLetterCommands {
         let search: String? = parsed.value("--search")
         let page = try ClientSession.administer(parsed) { admin -> DeadLetterPage in
             let queue = DeadLetterQueue(group: group, admin: admin)
-            do {
-                var page = try await queue.list(from: nil, limit: limit, containing: search)
-                while let cursor = page.next, page.letters.count < limit {
-                    let further = try await queue.list(
-                        from: cursor, limit: limit - page.letters.count, containing: search)
-                    page.letters += further.letters
-                    page.unreadCount += further.unreadCount
-                    page.next = further.next
-                }
-                return page
-            } catch let error as APIError {
-                throw CommandFailure(error.message)
+            var page = try await queue.list(from: nil, limit: limit, containing: search)
+            while let cursor = page.next, page.letters.count < limit {
+                let further = try await queue.list(
+                    from: cursor, limit: limit - page.letters.count, containing: search)
+                page.letters += further.letters
+                page.unreadCount += further.unreadCount
+                page.next = further.next
             }
+            return page
         }
         let text = self.text(of: page, isSearch: search != nil)
         APIView(page, as: DeadLetterPage.output).print(or: text, parsed, terminal)
@@ -118,7 +114,7 @@ enum DeadLetterCommands {
         if values[DeadLetterConfigKey.isEnabled] == "false" {
             problems.append("takes no dead letters; set \(enabling) on it")
         }
-        let policies: [String] = (values["cleanup.policy"] ?? "").split(separator: ",").map { String($0).trimmed }
+        let policies: [String] = ConfigValue.entries(values["cleanup.policy"])
         if policies.contains("compact") { problems.append("is compacted; set cleanup.policy=delete on it") }
         return problems
     }
@@ -140,8 +136,6 @@ enum DeadLetterCommands {
                     step.cursor = total.next
                 } while step.cursor != nil
                 ended.give(.success(total))
-            } catch let error as APIError {
-                ended.give(.failure(CommandFailure(error.message)))
             } catch {
                 ended.give(.failure(error))
             }

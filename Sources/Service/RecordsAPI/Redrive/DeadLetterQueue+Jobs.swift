@@ -26,7 +26,7 @@ extension DeadLetterQueue {
         var wanted = try await self.reachable(places)
         var jobs: [TopicPartition: [Offset: Job]] = [:]
         let deadline: Instant = self.now + Self.callTimeMax
-        for (listed, place) in zip(letters, places) {
+        for (var listed, place) in zip(letters, places) {
             let needsFetch: Bool = wanted[place.partition]?.contains(place.offset) == true
             guard page.letters.count < limit, !needsFetch || self.now < deadline else {
                 page.next = listed.cursor
@@ -41,9 +41,8 @@ extension DeadLetterQueue {
                 if text == nil { page.letters.append(listed) }
                 continue
             }
-            var letter = listed
-            letter.job = job.record
-            if job.isMatch { page.letters.append(letter) }
+            listed.job = job.record
+            if job.isMatch { page.letters.append(listed) }
         }
         return page
     }

@@ -77,8 +77,7 @@ package struct ListedLetter: Sendable {
 
     /// False for an original that is newer than the letter, as in a topic that was created again.
     func mayHaveJob(from time: Timestamp) -> Bool {
-        let lead: Int64 = time - self.time
-        return self.hasCopy || self.time == Timestamp.none || lead <= QueueJob.clockSkewMs
+        self.hasCopy || self.time == Timestamp.none || time - self.time <= QueueJob.clockSkewMs
     }
 
     enum Choice {
@@ -173,10 +172,7 @@ struct QueueJob: Hashable, Sendable {
     }
 
     /// Whether the job was produced after a letter with this time.
-    func isNewer(than letterTime: Timestamp) -> Bool {
-        let lead: Int64 = self.time - letterTime
-        return lead > Self.clockSkewMs
-    }
+    func isNewer(than letterTime: Timestamp) -> Bool { self.time - letterTime > Self.clockSkewMs }
 
     /// The approximate bytes of memory.
     var size: Int {

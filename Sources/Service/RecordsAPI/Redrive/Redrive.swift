@@ -1,6 +1,7 @@
 import API
 import Administration
 import Client
+import Configuration
 import Coordination
 import Core
 import Metadata
@@ -310,10 +311,8 @@ private struct Redrive {
     }
 
     private func isCompacted(_ topic: String) async throws -> Bool {
-        let outcomes = try await self.queue.client.admin.settings(of: [SettingOwner.topic(topic)])
-        let configs: [DescribedSetting] = try outcomes.first?.result.get() ?? []
-        let policy: String = configs.first { $0.name == "cleanup.policy" }?.value ?? ""
-        return policy.split(separator: ",").contains { String($0).trimmed == "compact" }
+        let policy: String? = try await self.queue.client.admin.setting("cleanup.policy", of: [topic])[topic]
+        return ConfigValue.entries(policy).contains("compact")
     }
 
     /// Settles the letters whose job this pass has sent, fails those whose job may have been sent, and returns the rest.

@@ -2,7 +2,7 @@ package import Client
 package import Core
 
 /// Why a request has failed, as the client sees it.
-package struct APIError: Error, Equatable, Sendable {
+package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
     package var status: Int
     /// The `error_code` of Confluent's REST v3: the status, optionally followed by two digits.
     package var code: Int
@@ -22,6 +22,8 @@ package struct APIError: Error, Equatable, Sendable {
         self.field = field
         self.kafkaError = kafkaError
     }
+
+    package var description: String { self.message }
 
     package static func invalid(_ reason: String, field: String? = nil) -> APIError {
         APIError(status: 400, reason, field: field)

@@ -37,17 +37,7 @@ extension GroupsView.Group {
 extension GroupsView.Position {
     fileprivate init(_ position: GroupPositionLag) {
         self.init(partition: position.partition, committed: position.committed, unread: GroupsView.Unread(position))
-        self.delivery = position.delivery.map {
-            GroupsView.Delivery(
-                inFlightCount: $0.inFlightCount, finishedCount: $0.finishedCount, stalledFor: $0.stalledFor)
-        }
-        self.delivery?.keptCount = position.delivery?.givenUp?.count ?? 0
-        self.delivery?.deadCount = position.delivery?.jobs?.deadCount ?? 0
-        if let jobs = position.delivery?.jobs, let topic = jobs.letterTopic,
-            jobs.letterWait != nil || jobs.letterProblem != nil
-        {
-            self.delivery?.letters = (jobs.awaitingLetterCount, jobs.letterWait, topic, jobs.letterProblem)
-        }
+        self.delivery = position.delivery
     }
 }
 
