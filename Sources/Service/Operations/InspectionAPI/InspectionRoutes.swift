@@ -152,7 +152,7 @@ package struct InspectionRoutes: Sendable {
                 let today = service.calendar.date(at: service.now)
                 return try await service.reports(
                     from: today.adding(days: -100), through: today, try await service.state()
-                ).reversed().map(call.redacted)
+                ).reversed().map { $0.redacted(call.visibility) }
             }
         }
     }
