@@ -2,13 +2,13 @@
 
 import { ApiError, get, send } from "../../core/api.js";
 import { h } from "../../core/dom.js";
-import { dateTime, plural } from "../../core/format.js";
+import { plural } from "../../core/format.js";
 import { rightsOn } from "../../core/rights.js";
 import { refresh } from "../../core/router.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
 import { actionsColumn, column, minor, searchField, table, textColumn, toolbar, wideColumn } from "../../ui/table.js";
-import { button, card, recordLink } from "../../ui/widgets.js";
+import { button, card, recordLink, relative } from "../../ui/widgets.js";
 import { preview } from "../records/browser.js";
 
 /** @param {string} id @param {string[]} [letters] */
@@ -74,8 +74,8 @@ export function lettersTab(view, id) {
         allows("READ") && !view.get("search") && button("Send all back", () => redrive(id)),
       ],
       table("Dead letters", data, [
-        column("Letter", (row) => topic ? record(topic, row.partition, row.offset) : row.id),
-        minor(column("Time", (row) => dateTime(row.time))),
+        column("Letter", (row) => topic ? recordLink(row.id, topic, row.partition, row.offset) : row.id),
+        minor(column("Time", (row) => relative(row.time))),
         column("Job", (row) => record(row.source_topic, row.source_partition, row.source_offset)),
         minor(column("Key", (row) => h("span.clipped", row.key && preview(row.key)))),
         wideColumn("Value", (row) => row.value && preview(row.value)),
