@@ -1,12 +1,13 @@
 import Core
 import Inspection
+import Metadata
 import Testing
 
 @Suite("The check of share groups")
 struct QueueCheckTests {
     private static let key = FindingKey(check: "queue", subject: "group q")
 
-    private static func results(_ deliveries: [GroupsView.Delivery?], isComplete: Bool = true) -> CheckResults {
+    private static func results(_ deliveries: [QueueDelivery?], isComplete: Bool = true) -> CheckResults {
         var group = GroupsView.Group(id: "q")
         group.isQueue = true
         for (index, delivery) in deliveries.enumerated() {
@@ -18,8 +19,13 @@ struct QueueCheckTests {
             of: GroupsView([group], isComplete: isComplete), pace: Pace(interval: .seconds(60)), at: 1_000_000)
     }
 
-    private static func delivery(inFlight: Int64, stalledFor: Int64?) -> GroupsView.Delivery {
-        GroupsView.Delivery(inFlightCount: inFlight, finishedCount: 2000 - inFlight, stalledFor: stalledFor)
+    private static func delivery(inFlight: Int64, stalledFor: Int64?) -> QueueDelivery {
+        var delivery = QueueDelivery(partition: TopicIDPartition(topicID: .zero, partition: 0))
+        delivery.inFlightCount = inFlight
+        delivery.finishedCount = 2000 - inFlight
+        delivery.stalledFor = stalledFor
+        delivery.jobs = QueueJobs(partition: delivery.partition)
+        return delivery
     }
 
     @Test("a group has one finding, which names the record that has stalled its partition longest")
@@ -58,7 +64,10 @@ struct QueueCheckTests {
             var position = GroupsView.Position(partition: partition, committed: 7, unread: nil)
             let problem: String? = wait == nil ? "no worker" : "it is full"
             position.delivery = Self.delivery(inFlight: 0, stalledFor: nil)
-            position.delivery?.letters = (3, wait, "dlq.jobs", problem)
+            position.delivery?.jobs?.awaitingLetterCount = 3
+            position.delivery?.jobs?.letterWait = wait
+            position.delivery?.jobs?.letterTopic = "dlq.jobs"
+            position.delivery?.jobs?.letterProblem = problem
             group.positions.append(position)
         }
         let view = GroupsView([group], isComplete: true)
@@ -83,43 +92,54 @@ struct QueueCheckTests {
 
     /// The share groups have written so many letters to `dlq`. Only `q` may have a redrive.
     private static func givenUp(
-        written: [String: Int64], logs: [Range<Offset>]?, redrivenTo: Offset? = nil, isComplete: Bool = true
+        written: [String: Int64], logs: [Range<Offset>]?, settled: Range<Offset>? = nil, isComplete: Bool = true
     ) -> CheckResults {
         var groups: [GroupsView.Group] = []
         for (id, count) in written {
             let partition = TopicPartition(topic: "jobs", partition: 0)
             var position = GroupsView.Position(partition: partition, committed: 7, unread: nil)
             position.delivery = Self.delivery(inFlight: 0, stalledFor: nil)
-            position.delivery?.deadCount = count
+            position.delivery?.jobs?.deadCount = count
             var group = GroupsView.Group(id: id, positions: [position])
             group.isQueue = true
             groups.append(group)
         }
-        if let redrivenTo {
+        let reports: [PartitionReport]? = logs?.enumerated().map { index, log in
+            PartitionReport(
+                id: TopicIDPartition(topicID: .zero, partition: PartitionIndex(Int32(index))), start: log.lowerBound,
+                end: log.upperBound, bytes: 0, traffic: Traffic(bytesIn: 0, recordsIn: 0, bytesOut: 0))
+        }
+        if let settled, let first = reports?.first {
             let partition = TopicPartition(topic: "dlq", partition: 0)
-            let position = GroupsView.Position(partition: partition, committed: redrivenTo, unread: nil)
-            groups.append(GroupsView.Group(id: "q.apus-redrive", positions: [position]))
+            let position = GroupsView.Position(partition: partition, committed: settled.upperBound, unread: nil)
+            var redrive = GroupsView.Group(id: "q.apus-redrive", positions: [position])
+            redrive.settledFrom = [LogPlace(partition: first.id, offset: settled.lowerBound)]
+            groups.append(redrive)
         }
         var view = GroupsView(groups, isComplete: isComplete)
-        view.logs = { _ in logs }
+        view.logs = { _ in reports }
         return GivenUpCheck.results(of: view) { _ in "dlq" }
     }
 
-    @Test("dead letters are a finding until a redrive or retention has passed them, also after a restart")
-    func newLetters() {
-        func values(_ logs: [Range<Offset>], redrivenTo: Offset?) -> [String] {
-            Self.givenUp(written: ["q": 0], logs: logs, redrivenTo: redrivenTo).observations.map(\.value)
+    @Test("dead letters are a finding until a redrive or retention has removed all, also after a restart")
+    func waitingLetters() {
+        func values(_ logs: [Range<Offset>], settled: Range<Offset>?) -> [String] {
+            Self.givenUp(written: ["q": 0], logs: logs, settled: settled).observations.map(\.value)
         }
-        #expect(values([2..<5, 0..<1], redrivenTo: nil) == ["'dlq' has 4 new dead letters"])
-        #expect(values([2..<5, 0..<1], redrivenTo: 5) == ["'dlq' has 1 new dead letter"])
-        #expect(values([2..<5], redrivenTo: 5).isEmpty)
-        #expect(values([5..<5], redrivenTo: 1).isEmpty)
+        #expect(values([2..<5, 0..<1], settled: nil) == ["'dlq' has 4 dead letters"])
+        #expect(values([2..<5, 0..<1], settled: 0..<5) == ["'dlq' has 1 dead letter"])
+        #expect(values([2..<5], settled: 4..<5) == ["'dlq' has at least 1 dead letter"])
+        #expect(values([4..<5], settled: 4..<5).isEmpty)
+        #expect(values([2..<5], settled: 0..<5).isEmpty)
+        #expect(values([5..<5], settled: 0..<1).isEmpty)
     }
 
-    @Test("a shared dead-letter topic is a finding only of the groups that have written letters")
+    @Test(
+        "a shared dead-letter topic opens a finding only for groups that have written letters, and a restart ends none")
     func sharedLetters() {
         let results = Self.givenUp(written: ["q": 0, "r": 1], logs: [0..<1])
         #expect(results.observations.map(\.subject) == ["group r"])
+        #expect(results.unknownKeys == [FindingKey(check: "given-up", subject: "group q")])
     }
 
     @Test("dead letters are unknown without their leader, or without the coordinator of their redrive")

@@ -77,6 +77,8 @@ package struct GroupsView: Sendable {
         package var hasAllPositions = true
         /// The topics of `positions` to which none of its members subscribes.
         package var leftTopics: Set<String> = []
+        /// As in `CoordinatedGroup`.
+        package var settledFrom: [LogPlace] = []
 
         package init(id: String, positions: [Position] = []) {
             self.id = id
@@ -91,33 +93,12 @@ package struct GroupsView: Sendable {
         /// Nil if the leader has not answered.
         package var unread: Unread?
         /// Only for a share group; nil if the leader has not answered.
-        package var delivery: Delivery?
+        package var delivery: QueueDelivery?
 
         package init(partition: TopicPartition, committed: Offset, unread: Unread?) {
             self.partition = partition
             self.committed = committed
             self.unread = unread
-        }
-    }
-
-    /// The records from the start offset of a share group on that the leader has delivered.
-    package struct Delivery: Sendable {
-        package var inFlightCount: Int64
-        package var finishedCount: Int64
-        /// For how many milliseconds newer records have waited for the first one; nil if they do not.
-        package var stalledFor: Int64?
-        /// The records that the group keeps, because they have reached the limit of deliveries.
-        package var keptCount: Int64 = 0
-        /// The dead letters that the running brokers have written.
-        package var deadCount: Int64 = 0
-        /// The records that wait for their dead letters, and the milliseconds for which the first has waited: nil if
-        /// no worker has connected to the leader.
-        package var letters: (count: Int64, wait: Int64?, topic: String, problem: String?)?
-
-        package init(inFlightCount: Int64, finishedCount: Int64, stalledFor: Int64?) {
-            self.inFlightCount = inFlightCount
-            self.finishedCount = finishedCount
-            self.stalledFor = stalledFor
         }
     }
 
@@ -149,8 +130,8 @@ package struct GroupsView: Sendable {
     package let groups: [Group]
     /// Whether all coordinators have answered, so that a missing group does not exist.
     package let isComplete: Bool
-    /// The offsets in each partition of a topic: none if it does not exist, and nil if a leader has not reported.
-    package var logs: @Sendable (_ topic: String) -> [Range<Offset>]? = { _ in nil }
+    /// The partitions of a topic by index: none if it does not exist, and nil if a leader has not reported.
+    package var logs: @Sendable (_ topic: String) -> [PartitionReport]? = { _ in nil }
 
     package init(_ groups: [Group], isComplete: Bool) {
         self.groups = groups.sorted { $0.id.utf8.lexicographicallyPrecedes($1.id.utf8) }
@@ -163,9 +144,11 @@ package struct GroupsView: Sendable {
         return self.groups[first...].lazy.prefix { $0.id.utf8.starts(with: prefix.utf8) }
     }
 
+    func group(_ id: String?) -> Group? { id.flatMap { id in self.groups(withPrefix: id).first { $0.id == id } } }
+
     /// The sum of a topic's end offsets; nil if a leader has not reported.
     package func endOffsets(of topic: String) -> Int64? {
-        self.logs(topic)?.reduce(Int64(0)) { $0 &+ $1.upperBound.rawValue }
+        self.logs(topic)?.reduce(Int64(0)) { $0 &+ $1.end.rawValue }
     }
 
     /// What a check sees in the share groups. Without an observation, a group is unknown until all its leaders answer.

@@ -87,7 +87,7 @@ package struct InspectionRoutes: Sendable {
         return Findings(
             state: state,
             shown: call.shown(findings.sorted(by: Finding.isMoreUrgent), in: state, at: service.now),
-            pending: (state?.pending ?? []).compactMap(call.redacted))
+            pending: (state?.pending ?? []).compactMap { $0.redacted(call.visibility) })
     }
 
     private var availability: Route {
@@ -152,7 +152,7 @@ package struct InspectionRoutes: Sendable {
                 let today = service.calendar.date(at: service.now)
                 return try await service.reports(
                     from: today.adding(days: -100), through: today, try await service.state()
-                ).reversed().map(call.redacted)
+                ).reversed().map { $0.redacted(call.visibility) }
             }
         }
     }
@@ -194,6 +194,6 @@ package struct InspectionRoutes: Sendable {
             throw APIError.notFound(
                 "there is no report for \(date); reports begin with inspection, and are kept for 100 days")
         }
-        return call.redacted(report)
+        return report.redacted(call.visibility)
     }
 }

@@ -1,27 +1,19 @@
-package import Broker
+import Broker
 import Core
 package import Inspection
 package import Metadata
 
-/// What the brokers' reports tell an inspection.
-package struct ReportedFigures: Sendable {
-    var groups: GroupsView
-
-    package init(groups: GroupsView) { self.groups = groups }
-
-    /// Asks all brokers.
-    package init(collecting reports: ReportKeeper, image: MetadataImage) async {
+extension GroupsView {
+    /// Asks all brokers for their reports.
+    init(collecting reports: ReportKeeper, image: MetadataImage) async {
         let figures = await reports.collect()
         let coordinators = Set((image.topic(named: InternalTopic.offsets)?.partitions ?? []).map(\.leader))
         let isComplete = !coordinators.contains(.none) && coordinators.isDisjoint(with: figures.report.missingBrokers)
-        self.groups = GroupsView(figures.groups.map(GroupsView.Group.init), isComplete: isComplete)
-        self.groups.logs = { name in
+        self.init(figures.groups.map(GroupsView.Group.init), isComplete: isComplete)
+        self.logs = { name in
             guard let topic = image.topic(named: name) else { return [] }
-            let logs: [Range<Offset>] = topic.partitionIndexes.compactMap { index -> Range<Offset>? in
-                guard let log = figures.partition(TopicIDPartition(topicID: topic.id, partition: index)) else {
-                    return nil
-                }
-                return min(log.start, log.end)..<log.end
+            let logs: [PartitionReport] = topic.partitionIndexes.compactMap {
+                figures.partition(TopicIDPartition(topicID: topic.id, partition: $0))
             }
             return logs.count == topic.partitions.count ? logs : nil
         }
@@ -38,23 +30,14 @@ extension GroupsView.Group {
         self.lastRebalance = summary.lastRebalance.map { $0.reason.isEmpty ? $0.cause : "\($0.cause) (\($0.reason))" }
         self.hasAllPositions = summary.hasAllPositions
         self.leftTopics = Set(summary.leftTopics)
+        self.settledFrom = summary.settledFrom
     }
 }
 
 extension GroupsView.Position {
     fileprivate init(_ position: GroupPositionLag) {
         self.init(partition: position.partition, committed: position.committed, unread: GroupsView.Unread(position))
-        self.delivery = position.delivery.map {
-            GroupsView.Delivery(
-                inFlightCount: $0.inFlightCount, finishedCount: $0.finishedCount, stalledFor: $0.stalledFor)
-        }
-        self.delivery?.keptCount = position.delivery?.givenUp?.count ?? 0
-        self.delivery?.deadCount = position.delivery?.jobs?.deadCount ?? 0
-        if let jobs = position.delivery?.jobs, let topic = jobs.letterTopic,
-            jobs.letterWait != nil || jobs.letterProblem != nil
-        {
-            self.delivery?.letters = (jobs.awaitingLetterCount, jobs.letterWait, topic, jobs.letterProblem)
-        }
+        self.delivery = position.delivery
     }
 }
 
