@@ -117,9 +117,9 @@ final class ConnectorDriver: @unchecked Sendable {
     private func measureGroups(completion: @escaping @Sendable (GroupsView?) -> Void) {
         self.waiting.append(completion)
         guard self.waiting.count == 1 else { return }
-        self.parts.environment.collect { figures in
+        self.parts.environment.collect { groups in
             self.parts.loop.execute {
-                for waiter in exchange(&self.waiting, with: []) { waiter(figures.groups) }
+                for waiter in exchange(&self.waiting, with: []) { waiter(groups) }
             }
         }
     }
