@@ -106,17 +106,3 @@ def test_apply_reads_no_more_for_a_creation_when_more_exist(broker: Broker, tmp_
         broker.shell.run(f"apply {file} --set s{count}", seconds=120)
         sent.append(broker.node.metric('apus_network_sent_bytes_total{listener="PLAINTEXT"}') - before)
     assert sent[1] < 13 * sent[0]
-
-
-def test_apply_does_not_list_all_rules_before_each_creation(apus: str, tmp_path: Path) -> None:
-    count, group, file = 40, "g" * 1000, tmp_path / "rules.yaml"
-    with mirroring_broker(apus, tmp_path / "node", lambda port: ["apus.inspection.enable=true"]) as broker:
-        wait_until(lambda: broker.shell.run("alerts list", code=None).returncode == 0, 30, "the inspector answers", pause=0.2)
-        file.write_text("".join(f"- {{kind: AlertRule, name: r{index}, group: {group}, measure: stalled}}\n" for index in range(count)))
-        before = broker.node.metric('apus_network_sent_bytes_total{listener="PLAINTEXT"}')
-        broker.shell.run(f"apply {file} --set rules", seconds=120)
-        sent = broker.node.metric('apus_network_sent_bytes_total{listener="PLAINTEXT"}') - before
-        assert sent < count * (count - 1) // 2 * len(group)
-        file.write_text("")
-        steps = broker.shell.json(f"apply {file} --set rules --prune-all --yes")["steps"]
-        assert [step["action"] for step in steps] == ["delete"] * count

@@ -122,9 +122,7 @@ package struct Applier: Sendable {
                     switch kind {
                     case .topic: max(50, Int(step.resource.fields["partitions"]?.integer ?? 100) + step.configs.count)
                     case .acl: 5
-                    // All rules are listed before each batch of creations.
-                    case .alertRule: action == .create ? 250 : 5000
-                    case .user, .quota, .schema, .mirror, .role, .connector: 5000
+                    case .user, .quota, .schema, .alertRule, .mirror, .role, .connector: 5000
                     }
                 }
             }
@@ -205,7 +203,7 @@ package struct Applier: Sendable {
                 removed += facts.filter { $0.verb == .created } + [SetFact(set, .attempted, step.key)]
             }
             guard interruption == nil, writer.failures[step.key] == nil else { continue }
-            removed += replacements.filter { $0.key == step.key }
+            removed += replacements
             if step.action == .delete { removed += facts.filter { $0.verb != .declares } }
         }
         try await log.write(added, withdrawing: removed)

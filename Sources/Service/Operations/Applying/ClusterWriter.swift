@@ -81,10 +81,7 @@ struct ClusterWriter {
 
     mutating func perform(_ steps: [ApplyStep]) async throws {
         guard let step = steps.first else { return }
-        guard steps.count == 1 || step.key.kind == .topic || step.key.kind == .acl else {
-            for step in steps { try await self.perform([step]) }
-            return
-        }
+        precondition(steps.count == 1 || step.key.kind == .topic || step.key.kind == .acl)
         do {
             switch step.key.kind {
             case .topic: try await self.changeTopics(steps, validateOnly: false)
