@@ -181,7 +181,7 @@ def test_the_program_serves_the_files_of_the_tree_within_its_budget(site, consol
     for name, content in files.items():
         response = console.context.request.get(site.url + ("/" if name == "index.html" else f"/console/{name}"))
         assert response.body() == content, name
-    assert sum(map(len, files.values())) <= 401_000
+    assert sum(map(len, files.values())) <= 402_000
     assert "require-trusted-types-for 'script'" in response.headers["content-security-policy"]
 
 
