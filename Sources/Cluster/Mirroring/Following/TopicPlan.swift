@@ -165,8 +165,8 @@ extension FollowedTopic {
     {
         let stored = image.configuration(of: .topic(ours.name))
         self.init(source, configs: configs?.isApplied(in: stored) == false ? configs : nil)
-        // A new leader must know for how long tombstones may have passed the copy by. This runs for every topic in every
-        // round, and the comparison spares most of them the slow search.
+        // A new leader must know for how long tombstones may have passed the copy by.
+        // Comparing with `delete` first spares most topics the slow `contains`.
         if let policy = stored["cleanup.policy"], policy != "delete", policy.contains("compact"),
             let since = ours.partitions.map({ $0?.safeSince ?? .none }).min()
         {

@@ -31,7 +31,7 @@ package struct CachedTail: Sendable {
     /// The longest lifetime of the readers since the last append.
     private var notedLifetime: Int64 = 0
     private var readUntil = Timestamp.none
-    /// The highest offset of `isReadAgain`.
+    /// The highest offset from which a consumer has read records that are not fresh.
     private var furthestRead = Offset.unknown
     private var older: Mark?
     private var newer: Mark?

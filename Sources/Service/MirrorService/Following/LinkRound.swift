@@ -172,7 +172,7 @@ struct LinkRound {
                 ))
             return nil
         }
-        // Most topics have the configs of the one before them. Only omissions name their topic.
+        // Most topics have the previous topic's configs. A copy with omissions names its topic, so it is not reused.
         var previous: (settings: [DescribedSetting], copy: ConfigCopy)?
         for outcome in outcomes {
             let name = outcome.subject.resourceName
