@@ -24,8 +24,6 @@ from pathlib import Path
 
 # Each changed file gets its own switch, so that no other file or target must be compiled again.
 SWITCH = """\
-import func Glibc.getenv
-
 @usableFromInline enum {name} {{
     private static let numbers: [String: Int] = [{numbers}]
     @usableFromInline static let number: Int = getenv("APUS_MUTANT").flatMap {{ numbers[String(cString: $0)] }} ?? 0
@@ -178,6 +176,9 @@ def weave_file(path: str, text: str, mutants: list[Mutant]) -> str:
         lines[body.declaration:body.last + 1] = woven(lines, body, variants[body], switch)
     numbers = ", ".join(f'"{mutant.name}": {number}' for number, mutant in enumerate(mutants, 1))
     if variants:
+        # A second import must not have another access level.
+        if not any(line.endswith("import Glibc") for line in lines):
+            lines.append("import func Glibc.getenv")
         lines.append(SWITCH.format(name=switch, numbers=numbers))
     return "\n".join(lines)
 
