@@ -1,6 +1,5 @@
 extension Sequence where Element: Hashable {
-    /// The elements without duplicates, in the order of their first appearance. A request that names a group a thousand
-    /// times thus gets one result for it, which limits the size of the response.
+    /// The elements without duplicates, in the order of their first appearance.
     package var withoutRepetitions: [Element] {
         var seen: Set<Element> = []
         return self.filter { seen.insert($0).inserted }
