@@ -122,6 +122,7 @@ package struct Applier: Sendable {
                     switch kind {
                     case .topic: max(50, Int(step.resource.fields["partitions"]?.integer ?? 100) + step.configs.count)
                     case .acl: 5
+                    // These come singly. In a batch, a set could take another client's equal rule for its own.
                     case .user, .quota, .schema, .alertRule, .mirror, .role, .connector: 5000
                     }
                 }

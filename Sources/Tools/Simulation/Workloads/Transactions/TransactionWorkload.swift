@@ -28,8 +28,8 @@ final class TransactionTable {
     /// Whether the coordinators of a transactional id may disagree on its epoch, because its state is lost, or because a
     /// former coordinator may go on alone after an unclean election.
     ///
-    /// The return of the last leader after a crash of all replicas leaves no such coordinator. An earlier one still needs the
-    /// consent of its successor, as after a clean election.
+    /// The return of the last leader after a crash of all replicas leaves no such coordinator. An earlier coordinator
+    /// still needs the consent of its successor, as after a clean election.
     func excusesFatalError(of id: String) -> Bool {
         if self.hasLostState(of: id) { return true }
         let image = self.context.watch.memory.metadata
