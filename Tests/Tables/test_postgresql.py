@@ -104,9 +104,12 @@ def test_the_table_follows_the_database(database, tmp_path, plugin):
         try:
             run(steps)
             await_items("tea", "jam")
-            run("""psql shop -c "UPDATE orders SET item = 'cocoa' WHERE id = 1; DELETE FROM orders WHERE id = 2" \\
-                             -c "INSERT INTO orders VALUES (3, 'cake')" """)
-            await_items("cocoa", "cake")
+            # By default, Debezium sends neither the truncation nor the large value of the row whose key changes.
+            run("""psql shop -c "ALTER TABLE orders ALTER item SET STORAGE EXTERNAL; TRUNCATE orders" \\
+                             -c "INSERT INTO orders VALUES (3, 'pie'), (4, 'bun'), (5, repeat('cake', 1000))" \\
+                             -c "UPDATE orders SET item = 'cocoa' WHERE id = 3; DELETE FROM orders WHERE id = 4" \\
+                             -c "UPDATE orders SET id = 6 WHERE id = 5" """)
+            await_items("cocoa", "cake" * 1000)
             assert "__debezium-heartbeat.shop" in run(f"apus topics list {ADMIN}")
         finally:
             run("apus connect down etl", check=False)
