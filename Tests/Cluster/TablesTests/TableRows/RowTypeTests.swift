@@ -3,6 +3,7 @@ import Metadata
 import Schemas
 import Tables
 import Testing
+import Wire
 
 struct RowTypeTests {
     private static let numeric = "io.debezium.data.VariableScaleDecimal"
@@ -53,6 +54,32 @@ struct RowTypeTests {
         for time in [86_400_000, -3_600_000] { table.add(payload: TestTable.quoted("{'t':\(time)}")) }
         try table.expect(["{'t':86400000000}", "{'t':-3600000000}"])
         #expect(table.outline == "t:long")
+    }
+
+    @Test("an infinite date or timestamp is null only in a new table", arguments: [true, false])
+    func infinities(isNew: Bool) throws {
+        let table = TestTable(isNew ? .second : .first)
+        let schema = avroRecord([
+            "d": "{'type':'int','connect.name':'io.debezium.time.Date'}",
+            "t": "{'type':'long','connect.name':'io.debezium.time.MicroTimestamp'}",
+            "n": "{'type':'long','connect.name':'io.debezium.time.NanoTimestamp'}", "i": "'int'",
+        ])
+        let times: [(days: Int64, microseconds: Int64)] = [
+            (2_146_033_979, 9_223_372_036_825_200_000), (-2_147_472_691, -9_223_372_036_832_400_000),
+            (2_932_896, 253_402_300_799_000_000),
+        ]
+        try table.add(.avro, schema)
+        var rows: [String] = []
+        for (days, microseconds) in times {
+            var writer = ByteWriter()
+            for number in [days, microseconds, microseconds, days] { writer.writeVarlong(number) }
+            table.add(payload: writer.finish().array)
+            let isNull: Bool = isNew && days != 2_932_896
+            let first: String =
+                isNull ? "'_kafka_error':'at d: the date or time is infinite'" : "'d':\(days),'t':\(microseconds)"
+            rows.append("{\(first),'n':\(microseconds),'i':\(days),'_kafka_type':'R'}")
+        }
+        try table.expect(rows)
     }
 
     @Test("in a new table, a column has the record's type") func typeNames() throws {

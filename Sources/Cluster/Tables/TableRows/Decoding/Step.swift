@@ -29,6 +29,9 @@ final class Step {
 
     private static let nameBytesMax = 128
     private static let microsecondsPerDay: Int64 = 86_400_000_000
+    /// Debezium sends PostgreSQL's infinities as numbers of at least this magnitude. Readers fail on them.
+    private static let infiniteDays: UInt64 = 2_146_000_000
+    private static let infiniteMicroseconds: UInt64 = 9_223_372_036_825_200_000
 
     init(
         _ member: ValueType.Member, type: ValueType, kind: ValueType.Kind, mapping: TableColumns.Mapping,
@@ -170,6 +173,7 @@ final class Step {
         guard let value = Int32(exactly: int) else {
             throw RowFault("\(int) does not fit into 32 bits", isMisfit: self.kind == .date)
         }
+        if int.magnitude >= Self.infiniteDays { try self.refuseInfinity() }
         self.withColumn { $0.setInt(value) }
     }
 
@@ -193,7 +197,14 @@ final class Step {
         if case .time = self.kind, !(0..<Self.microsecondsPerDay).contains(value), self.column?.field.type == .time {
             throw RowFault("the time \(time) is not within a day", isMisfit: true)
         }
+        if value.magnitude >= Self.infiniteMicroseconds { try self.refuseInfinity() }
         self.set(long: value)
+    }
+
+    /// A column of plain numbers takes any value.
+    private func refuseInfinity() throws {
+        guard self.mapping != .first, let type = self.column?.field.type, type != .int, type != .long else { return }
+        throw RowFault("the date or time is infinite", isMisfit: true)
     }
 
     /// Sets an instant from a text of ISO 8601.
