@@ -39,13 +39,11 @@ package struct JSONSchema: ParsedSchema {
     /// The types of its values. The first is that of a whole record.
     package var valueTypes: [ValueType] { TypeListing(root: self.document.root).types }
 
-    /// Debezium's decimal of a variable scale as a JSON number; nil if the JSON is not such a decimal.
-    package static func number(ofVariableScale json: [UInt8]) -> [UInt8]? {
-        LogicalType.variableScaleDecimal.withValue(of: json) { value -> [UInt8] in
-            var writer = JSONWriter()
-            value.write(to: &writer)
-            return writer.bytes
-        }
+    /// A decimal of Connect as a JSON number; nil if the JSON is not one. Without `scale`, the value must have its own.
+    package static func number(ofDecimal json: [UInt8], scale: Int?) -> [UInt8]? {
+        let type: LogicalType = scale.map { LogicalType.decimal(scale: $0) } ?? LogicalType.variableScaleDecimal
+        guard case let digits?? = type.withValue(of: json, { $0.text }) else { return nil }
+        return Array(digits.utf8)
     }
 
     /// An open object has every name.

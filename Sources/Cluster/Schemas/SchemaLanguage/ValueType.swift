@@ -6,6 +6,8 @@ package struct ValueType: Sendable {
     package var members: [Member]
     /// The number of bytes, if all values have the same.
     package var size: Int?
+    /// Of a decimal in JSON, unless each value has its own.
+    package var scale: Int?
     /// Of an enum of Avro.
     package var symbols: [String] = []
     /// Whether a date or an instant is written as text.

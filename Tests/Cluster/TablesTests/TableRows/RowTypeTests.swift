@@ -120,6 +120,23 @@ struct RowTypeTests {
         #expect(try table.translate().0.errorCount == 1)
     }
 
+    @Test("in a new table, a decimal in JSON that no decimal column holds keeps its digits as text")
+    func wideDecimals() throws {
+        func field(_ name: String, _ precision: Int, _ scale: Int) -> String {
+            let parameters = "'parameters':{'scale':'\(scale)','connect.decimal.precision':'\(precision)'}"
+            return "{'type':'bytes','name':'org.apache.kafka.connect.data.Decimal',\(parameters),'field':'\(name)'}"
+        }
+        let table = TestTable(.second)
+        let fields: String = [field("a", 78, 0), field("b", 5, -2), field("c", 38, 1)].joined(separator: ",")
+        table.add(raw: self.inline(fields, "{'a':'AQAAAAAAAAAAAAAAAAAAAAA=','b':'DA==','c':'DA=='}"))
+        table.add(raw: self.inline(fields, "{'a':7,'b':1200,'c':1.2}"))
+        try table.expect([
+            "{'_kafka_type':'R','a':'340282366920938463463374607431768211456','b':'12e2','c':12}",
+            "{'_kafka_type':'R','a':'7','b':'1200','c':12}",
+        ])
+        #expect(table.outline == "_kafka_type:string a:string b:string c:decimal(38,1)")
+    }
+
     @Test("a new table reads Connect's inline schemas, and a null payload deletes") func inlineSchemas() throws {
         let table = TestTable(.second)
         table.mode = .upsert

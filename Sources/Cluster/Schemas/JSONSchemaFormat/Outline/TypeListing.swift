@@ -56,9 +56,14 @@ struct TypeListing {
     }
 
     private mutating func valueType(of parts: [Subschema]) -> ValueType {
-        if let connect = parts.compactMap(\.connectType).first {
+        if let part = parts.first(where: { $0.connectType != nil }), let connect = part.connectType {
             var type = ValueType(connect.valueKind(precision: nil) ?? .json)
             if connect == .variableScaleDecimal { type.refinedKind = .plainNumeric }
+            guard case .decimal(let scale) = connect else { return type }
+            let declared: String? = part.json["connect.parameters"]?["connect.decimal.precision"]?.string
+            let precision: Int = declared.flatMap { Int($0) } ?? 0
+            if type.kind == .json || precision > 38 { type.refinedKind = .text }
+            type.scale = scale
             return type
         }
         switch parts.reduce(Types.all, { $0.intersection($1.allowedTypes) }).subtracting(.null) {

@@ -88,9 +88,10 @@ enum JSONRow {
                 throw RowFault("expected a decimal as a number or in Base64")
             }
             try bytes.withUnsafeBytes { try step.set(unscaled: $0) }
-        case .decimal where !step.isRefined: try step.set(json: Array(reader.number().utf8), &tally)
+        case .decimal where !step.isRefined, .text where step.isRefined && !isString:
+            try step.set(json: Array(reader.number().utf8), &tally)
         case .decimal, .text:
-            guard let number = JSONSchema.number(ofVariableScale: try reader.raw()) else {
+            guard let number = JSONSchema.number(ofDecimal: try reader.raw(), scale: step.type.scale) else {
                 throw RowFault("expected a decimal with a scale and a value of at most 128 bytes", isMisfit: true)
             }
             try step.set(json: number, &tally)
