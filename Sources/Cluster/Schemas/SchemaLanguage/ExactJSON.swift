@@ -149,3 +149,12 @@ package enum SyntaxError: JSONFailure {
         }
     }
 }
+
+/// A fault in the JSON of a record.
+extension SchemaError: JSONFailure {
+    package init(fault: JSONFault) { self = SyntaxError.fault(fault).schemaError(.invalidData) }
+
+    package func inside(element index: Int) -> SchemaError { self }
+
+    package func inside(member name: String) -> SchemaError { self }
+}

@@ -5,8 +5,7 @@ import Core
 /// The JSON must come from `Payload.compact`, which checks its size and its depth. Records are not validated, so a value that
 /// does not fit its schema stays as it is.
 struct ConnectReader {
-    private typealias Failure = Payload.Failure
-    private typealias Reader = JSONReader<Payload.Failure>
+    private typealias Reader = JSONReader<SchemaError>
 
     private var budget = Budget.steps
 
@@ -15,7 +14,7 @@ struct ConnectReader {
         var walk = ConnectReader()
         var reader = Reader(json, dialect: .deep)
         var writer = JSONWriter()
-        do { try walk.convert(&reader, as: root, style: style, into: &writer) } catch { throw error.error }
+        try walk.convert(&reader, as: root, style: style, into: &writer)
         return writer.bytes
     }
 
@@ -24,12 +23,12 @@ struct ConnectReader {
         var reader = Reader(json, dialect: .deep)
         var ofValue = test
         ofValue.path = []
-        do { return try walk.search(&reader, as: root, at: test.path[...], for: ofValue) } catch { throw error.error }
+        return try walk.search(&reader, as: root, at: test.path[...], for: ofValue)
     }
 
     private mutating func convert(
         _ reader: inout Reader, as declared: Subschema, style: RecordStyle, into writer: inout JSONWriter
-    ) throws(Failure) {
+    ) throws(SchemaError) {
         let kind = try reader.peek()
         let schema = try self.resolve(declared, for: kind)
         if let type = schema.connectType, kind != .object || style == .readable {
@@ -38,13 +37,13 @@ struct ConnectReader {
             if written == nil { writer.raw(json) }
         } else if kind == .array {
             writer.beginArray()
-            try reader.elements { reader throws(Failure) in
+            try reader.elements { reader throws(SchemaError) in
                 try self.convert(&reader, as: schema.element, style: style, into: &writer)
             }
             writer.endArray()
         } else if kind == .object {
             writer.beginObject()
-            try reader.members { name, reader throws(Failure) in
+            try reader.members { name, reader throws(SchemaError) in
                 writer.key(name)
                 try self.convert(&reader, as: schema.member(name), style: style, into: &writer)
             }
@@ -52,23 +51,23 @@ struct ConnectReader {
         } else {
             writer.raw(try reader.raw())
         }
-        do { try SchemaLimits.checkRecord(size: writer.bytes.count) } catch { throw Failure(error) }
+        try SchemaLimits.checkRecord(size: writer.bytes.count)
     }
 
     /// - Parameter test: has an empty path.
     private mutating func search(
         _ reader: inout Reader, as declared: Subschema, at path: ArraySlice<String>, for test: FieldTest
-    ) throws(Failure) -> Bool {
+    ) throws(SchemaError) -> Bool {
         let kind = try reader.peek()
         let schema = try self.resolve(declared, for: kind)
         var isFulfilled = false
         switch (kind, path.first) {
         case (.array, _):
-            try reader.elements { reader throws(Failure) in
+            try reader.elements { reader throws(SchemaError) in
                 if try self.search(&reader, as: schema.element, at: path, for: test) { isFulfilled = true }
             }
         case (.object, let wanted?):
-            try reader.members { name, reader throws(Failure) in
+            try reader.members { name, reader throws(SchemaError) in
                 guard ExactText(name) == ExactText(wanted) else { return try reader.skip() }
                 let member = schema.member(name)
                 if try self.search(&reader, as: member, at: path.dropFirst(), for: test) { isFulfilled = true }
@@ -83,7 +82,7 @@ struct ConnectReader {
     }
 
     /// Follows references and branches as long as exactly one of them allows the kind of the value.
-    private mutating func resolve(_ declared: Subschema, for kind: JSONKind) throws(Failure) -> Subschema {
+    private mutating func resolve(_ declared: Subschema, for kind: JSONKind) throws(SchemaError) -> Subschema {
         let wanted: Types
         switch kind {
         case .null, .boolean: return declared.open
@@ -96,7 +95,7 @@ struct ConnectReader {
         for _ in 0..<SchemaLimits.depthMax {
             guard schema.connectType == nil, schema.rules.plain.objects.properties.entries.isEmpty else { break }
             let parts = schema.requirements + schema.branches
-            do { try self.budget.spend(parts.count) } catch { throw Failure(error) }
+            try self.budget.spend(parts.count)
             let fitting = parts.filter { $0.rules.plain.types?.isDisjoint(with: wanted) != true }
             guard fitting.count == 1 else { break }
             schema = fitting[0]

@@ -3,30 +3,14 @@ import Wire
 
 /// Converts the JSON of a record within `SchemaLimits`.
 enum Payload {
-    struct Failure: JSONFailure {
-        let error: SchemaError
-
-        init(_ error: SchemaError) { self.error = error }
-
-        init(fault: JSONFault) { self.error = SyntaxError.fault(fault).schemaError(.invalidData) }
-
-        func inside(element index: Int) -> Failure { self }
-
-        func inside(member name: String) -> Failure { self }
-    }
-
     /// Builds no tree, so a large record needs little memory.
     static func copy(_ payload: ByteSlice, into writer: inout JSONWriter) throws(SchemaError) {
         try SchemaLimits.checkRecord(size: payload.count)
-        var reader = JSONReader<Failure>(payload.array, dialect: .deep)
+        var reader = JSONReader<SchemaError>(payload.array, dialect: .deep)
         var budget = Budget.values
         let start = writer.bytes.count
-        do {
-            try Self.copy(&reader, &writer, depth: 0, &budget)
-            try reader.finish()
-        } catch {
-            throw error.error
-        }
+        try Self.copy(&reader, &writer, depth: 0, &budget)
+        try reader.finish()
         // An escape such as `\t` grows when it is written.
         try SchemaLimits.checkRecord(size: writer.bytes.count - start)
     }
@@ -62,22 +46,22 @@ enum Payload {
     }
 
     private static func copy(
-        _ reader: inout JSONReader<Failure>, _ writer: inout JSONWriter, depth: Int, _ budget: inout Budget
-    ) throws(Failure) {
+        _ reader: inout JSONReader<SchemaError>, _ writer: inout JSONWriter, depth: Int, _ budget: inout Budget
+    ) throws(SchemaError) {
         let kind = try reader.peek()
-        do { try Self.count(depth: depth, hasParts: kind == .array || kind == .object, &budget) } catch {
-            throw Failure(error)
-        }
+        try Self.count(depth: depth, hasParts: kind == .array || kind == .object, &budget)
         switch kind {
         case .null, .boolean, .number: writer.raw(try reader.raw())
         case .string: try reader.stringBytes().withUnsafeBytes { writer.string(utf8: $0) }
         case .array:
             writer.beginArray()
-            try reader.elements { reader throws(Failure) in try Self.copy(&reader, &writer, depth: depth + 1, &budget) }
+            try reader.elements { reader throws(SchemaError) in
+                try Self.copy(&reader, &writer, depth: depth + 1, &budget)
+            }
             writer.endArray()
         case .object:
             writer.beginObject()
-            try reader.members { name, reader throws(Failure) in
+            try reader.members { name, reader throws(SchemaError) in
                 writer.key(name)
                 try Self.copy(&reader, &writer, depth: depth + 1, &budget)
             }
