@@ -14,7 +14,7 @@ struct AvroEncoder: ~Copyable {
     /// For the work that grows with something else than the values: named branches, long texts, ignored members.
     private var steps = Budget.steps
     /// After an error it leads to the value that caused it.
-    private var path = AvroPath()
+    private var path = ValuePath()
     /// Whether the value is a default, in which unions have no wrappers and unknown members are ignored.
     private var isDefault = false
 
@@ -91,7 +91,7 @@ struct AvroEncoder: ~Copyable {
 
     /// Writes a part of a value at `depth`.
     private mutating func write(
-        _ value: ExactJSON, as type: Int, at step: AvroPath.Step, depth: Int
+        _ value: ExactJSON, as type: Int, at step: ValuePath.Step, depth: Int
     ) throws(SchemaError) {
         self.path.steps.append(step)
         try self.write(value, as: type, depth: depth + 1)
@@ -139,7 +139,7 @@ struct AvroEncoder: ~Copyable {
 
     private struct Misfit {
         let error: SchemaError
-        let path: AvroPath
+        let path: ValuePath
     }
 
     /// Takes the branch that the wrapper names, or else the only one that fits. Readable values are tried last.

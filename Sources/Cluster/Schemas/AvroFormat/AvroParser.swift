@@ -10,7 +10,7 @@ struct AvroParser {
     private let origin = AvroType.Origin()
     /// Each short name repeats its namespace, so a small text could otherwise fill the memory with full names.
     private var nameBytesLeft = SchemaLimits.outputBytesMax
-    private var path = AvroPath()
+    private var path = ValuePath()
     private let source: JSONSource
     private var place = Place.root
     /// The fields with a default. A default may have a type that is still incomplete, so it is checked at the end.

@@ -115,26 +115,3 @@ struct AvroName: Hashable, Sendable {
 
     var isValid: Bool { self.full.text.nameParts.allSatisfy(\.isIdentifier) }
 }
-
-/// The place of a value or a type, for messages: `items[2].price`, or `items[].price` for all elements.
-struct AvroPath: CustomStringConvertible {
-    enum Step {
-        case member(String)
-        case element(Int)
-        case everyElement
-    }
-
-    var steps: [Step] = []
-
-    var description: String {
-        var text = ""
-        for step in self.steps {
-            switch step {
-            case .member(let name): text += (text.isEmpty ? "" : ".") + name.excerpt
-            case .element(let index): text += "[\(index)]"
-            case .everyElement: text += "[]"
-            }
-        }
-        return text.isEmpty ? "at the top level" : "at \(text)"
-    }
-}

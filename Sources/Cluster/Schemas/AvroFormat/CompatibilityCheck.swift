@@ -16,7 +16,7 @@ struct CompatibilityCheck {
     private var branchIndexes: [Int: BranchIndex] = [:]
     private var explained: Set<Pair> = []
     private var reasons: [String] = []
-    private var path = AvroPath()
+    private var path = ValuePath()
 
     /// Limits the stack. Named types lead deeper than the text is nested, and two unions take two levels.
     private static let depthMax = 4 * SchemaLimits.depthMax
@@ -275,7 +275,7 @@ struct CompatibilityCheck {
         }
     }
 
-    private mutating func warn(_ pair: Pair, at step: AvroPath.Step, depth: Int) throws(SchemaError) {
+    private mutating func warn(_ pair: Pair, at step: ValuePath.Step, depth: Int) throws(SchemaError) {
         self.path.steps.append(step)
         try self.warn(pair, depth: depth + 1)
         self.path.steps.removeLast()

@@ -9,12 +9,7 @@ struct RecordEncoder {
     private var budget = Budget.values
     private var depth = 0
     /// The place of the current value, for errors.
-    private var path: [Step] = []
-
-    private enum Step {
-        case member(String)
-        case element(Int)
-    }
+    private var path = ValuePath()
 
     init(pool: TypePool) { self.pool = pool }
 
@@ -27,9 +22,9 @@ struct RecordEncoder {
             try self.write(wellKnown, value, as: type, &writer)
         } else {
             for (field, member) in try self.fields(of: value, as: type) {
-                self.path.append(.member(member.name.text))
+                self.path.steps.append(.member(member.name.text))
                 try self.write(member.value, for: field, &writer)
-                self.path.removeLast()
+                self.path.steps.removeLast()
             }
         }
         try Self.checkOutput(writer)
@@ -38,14 +33,8 @@ struct RecordEncoder {
 
     private func invalid(_ cause: String, at member: String? = nil) -> SchemaError {
         var path = self.path
-        if let member { path.append(.member(member)) }
-        let steps = path.map { step in
-            switch step {
-            case .member(let name): "." + name.excerpt
-            case .element(let index): "[\(index)]"
-            }
-        }
-        return SchemaError(.invalidData, "$\(steps.joined()): \(cause)")
+        if let member { path.steps.append(.member(member)) }
+        return SchemaError(.invalidData, "\(path.text(after: "$")): \(cause)")
     }
 
     private static func checkOutput(_ writer: ProtobufWriter) throws(SchemaError) {
@@ -97,11 +86,11 @@ struct RecordEncoder {
         try self.budget.spend(elements.count)
         var packed = ProtobufWriter()
         for (index, element) in elements.enumerated() {
-            self.path.append(.element(index))
+            self.path.steps.append(.element(index))
             let encoded = try self.element(element, of: field)
             if field.isPacked { packed.writeUntagged(encoded) } else { writer.write(field.number, encoded) }
             try Self.checkOutput(writer)
-            self.path.removeLast()
+            self.path.steps.removeLast()
         }
         if !packed.bytes.isEmpty { writer.write(field.number, bytes: packed.bytes) }
     }
@@ -112,7 +101,7 @@ struct RecordEncoder {
         guard let members = value.members else { throw self.invalid("expected an object") }
         try self.budget.spend(members.count)
         for member in members {
-            self.path.append(.member(member.name.text))
+            self.path.steps.append(.member(member.name.text))
             var key = ExactJSON.string(member.name)
             if type.fields[0].kind == .scalar(.bool), member.name.text.isASCII, let flag = Bool(member.name.text) {
                 key = .boolean(flag)
@@ -122,7 +111,7 @@ struct RecordEncoder {
             entry.write(2, try self.element(member.value, of: type.fields[1]))
             writer.write(field.number, bytes: entry.bytes)
             try Self.checkOutput(writer)
-            self.path.removeLast()
+            self.path.steps.removeLast()
         }
     }
 
@@ -197,9 +186,9 @@ struct RecordEncoder {
             guard members.count == 1, let inner = value["value"] else {
                 throw self.invalid("expected only @type and value")
             }
-            self.path.append(.member("value"))
+            self.path.steps.append(.member("value"))
             content = try self.message(inner, as: type)
-            self.path.removeLast()
+            self.path.steps.removeLast()
         } else {
             guard members.count == 1, case .bytes(let bytes)? = value["value"].flatMap(ScalarType.bytes.value(ofJSON:))
             else {
