@@ -27,7 +27,7 @@ struct RecordEncoder {
                 self.path.steps.removeLast()
             }
         }
-        try Self.checkOutput(writer)
+        try SchemaLimits.checkRecord(size: writer.bytes.count)
         return writer.bytes
     }
 
@@ -35,12 +35,6 @@ struct RecordEncoder {
         var path = self.path
         if let member { path.steps.append(.member(member)) }
         return SchemaError(.invalidData, "\(path.text(after: "$")): \(cause)")
-    }
-
-    private static func checkOutput(_ writer: ProtobufWriter) throws(SchemaError) {
-        guard writer.bytes.count <= SchemaLimits.outputBytesMax else {
-            throw SchemaError(.tooLarge, "the payload has more than \(SchemaLimits.outputBytesMax) bytes")
-        }
     }
 
     /// Matches members with fields, and leaves out those that null declares absent.
@@ -79,7 +73,7 @@ struct RecordEncoder {
             if field.hasPresence || field.kind.scalar?.isZero(encoded.view) != true {
                 writer.write(field.number, encoded)
             }
-            return try Self.checkOutput(writer)
+            return try SchemaLimits.checkRecord(size: writer.bytes.count)
         }
         if let entry = self.pool.entry(of: field) { return try self.map(value, for: field, entry: entry, &writer) }
         guard let elements = value.elements else { throw self.invalid("expected an array") }
@@ -89,7 +83,7 @@ struct RecordEncoder {
             self.path.steps.append(.element(index))
             let encoded = try self.element(element, of: field)
             if field.isPacked { packed.writeUntagged(encoded) } else { writer.write(field.number, encoded) }
-            try Self.checkOutput(writer)
+            try SchemaLimits.checkRecord(size: writer.bytes.count)
             self.path.steps.removeLast()
         }
         if !packed.bytes.isEmpty { writer.write(field.number, bytes: packed.bytes) }
@@ -110,7 +104,7 @@ struct RecordEncoder {
             entry.write(1, try self.element(key, of: type.fields[0]))
             entry.write(2, try self.element(member.value, of: type.fields[1]))
             writer.write(field.number, bytes: entry.bytes)
-            try Self.checkOutput(writer)
+            try SchemaLimits.checkRecord(size: writer.bytes.count)
             self.path.steps.removeLast()
         }
     }
