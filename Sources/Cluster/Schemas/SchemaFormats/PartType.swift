@@ -38,8 +38,10 @@ package enum PartType: String, CaseIterable, Sendable {
             writer.integer(bytes.dropFirst().reduce(highest) { $0 << 8 | Int64($1) })
         case .uuid where bytes.count == 16: bytes.withUnsafeBytes { LogicalValue.uuid($0).write(to: &writer) }
         case .uuid:
-            guard bytes.isUUIDText else { throw SchemaError(.invalidData, "it is neither 16 bytes nor a UUID as text") }
-            writer.string(String(decoding: bytes, as: UTF8.self).lowercased())
+            guard bytes.count == 36, let uuid = KafkaUUID(hyphenated: String(decoding: bytes, as: UTF8.self)) else {
+                throw SchemaError(.invalidData, "it is neither 16 bytes nor a UUID as text")
+            }
+            writer.string(uuid.hyphenated)
         case .text: writer.string(String(decoding: bytes, as: UTF8.self))
         case .hex: writer.string(String(hexadecimalOf: bytes))
         case .auto, .json:

@@ -45,7 +45,7 @@ package struct FieldTest: Sendable {
                 self = .number(integer: Int128(digits), Double(digits) ?? .nan, exact: .parsing(digits.utf8))
             case .string(let text):
                 let bytes = Array(text.text.utf8)
-                self = .text(bytes, TimePoint(bytes), isUUID: bytes.isUUIDText)
+                self = .text(bytes, TimePoint(bytes), isUUID: KafkaUUID(hyphenated: text.text) != nil)
             case .array, .object: return nil
             }
         }

@@ -121,13 +121,3 @@ package enum LogicalValue {
         }
     }
 }
-
-extension [UInt8] {
-    /// Whether the bytes are a UUID with its four hyphens, in upper or lower case.
-    package var isUUIDText: Bool {
-        guard self.count == 36 else { return false }
-        let groups = self.split(separator: UInt8(ascii: "-"))
-        return groups.map(\.count) == [8, 4, 4, 4, 12]
-            && groups.joined().allSatisfy { Character(Unicode.Scalar($0)).isHexDigit }
-    }
-}
