@@ -59,13 +59,6 @@ package struct FieldTest: Sendable {
     /// Longer text in a record is not read as a number.
     private static let numberBytesMax = 100
 
-    /// Reads a path, a comparison and a literal, in the grammar of `ConditionParser`.
-    package init(_ expression: String) throws(SchemaError) {
-        var parser = ConditionParser(expression)
-        self = try parser.test()
-        try parser.finish()
-    }
-
     init(path: [String], _ comparison: Comparison, _ literal: Literal) throws(SchemaError) {
         switch (comparison, literal) {
         case (_, .text), (.equal, _), (.notEqual, _): break
