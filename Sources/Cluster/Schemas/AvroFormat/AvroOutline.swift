@@ -13,8 +13,6 @@ struct AvroOutline {
         return outline.listing.fields
     }
 
-    private init(types: [AvroType]) { self.types = types }
-
     private mutating func list(_ index: Int, at path: [String]) {
         let type = self.types[index]
         guard type.logical == nil, self.enclosing.insert(index).inserted else { return }

@@ -8,11 +8,6 @@ struct FileValidator {
 
     private static let implementationNumbers = 19_000...19_999
 
-    private init(isProto3: Bool, pool: TypePool) {
-        self.isProto3 = isProto3
-        self.pool = pool
-    }
-
     static func validate(_ file: ProtoFile, pool: TypePool) throws(SchemaError) {
         var validator = FileValidator(isProto3: file.isProto3, pool: pool)
         try validator.validate(file.members)

@@ -37,14 +37,6 @@ struct Linker {
     private var resolved: [String: Int] = [:]
     private let imported: TypePool
 
-    private init(symbols: SymbolTable, imported: TypePool, isNew: Bool, file: ProtoFile) {
-        self.imported = imported
-        self.symbols = symbols
-        self.isNew = isNew
-        self.isProto3 = file.isProto3
-        self.package = file.package
-    }
-
     /// - Parameter find: returns the file of an import path.
     static func link(_ file: ProtoFile, isNew: Bool, find: (String) -> LinkedFile?) throws(SchemaError) -> LinkedFile {
         var direct: [LinkedFile] = []
@@ -68,7 +60,9 @@ struct Linker {
         let scope = try symbols.declare(file)
 
         var file = file
-        var linker = Linker(symbols: symbols, imported: TypePool(dependencies.map(\.types)), isNew: isNew, file: file)
+        var linker = Linker(
+            symbols: symbols, isNew: isNew, isProto3: file.isProto3, package: file.package,
+            imported: TypePool(dependencies.map(\.types)))
         try linker.link(&file.members, in: scope)
         for index in file.services.indices { try linker.link(&file.services[index], in: scope) }
         let pool = TypePool([linker.types] + dependencies.map(\.types))

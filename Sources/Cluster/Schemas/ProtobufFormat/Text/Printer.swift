@@ -17,8 +17,6 @@ struct Printer {
         var next = 0
     }
 
-    private init(isNormalized: Bool) { self.isNormalized = isNormalized }
-
     static func text(of file: ProtoFile, normalized: Bool) -> String {
         var printer = Printer(isNormalized: normalized)
         printer.file(file)
