@@ -174,15 +174,7 @@ final class DocumentParser {
 
     /// Source: RFC 6901, section 4.
     private static func unescaped(_ token: ArraySlice<UInt8>) -> String {
-        var bytes: [UInt8] = []
-        var rest = token
-        while let byte = rest.popFirst() {
-            if byte == UInt8(ascii: "~"), rest.first == UInt8(ascii: "0") || rest.first == UInt8(ascii: "1") {
-                bytes.append(rest.removeFirst() == UInt8(ascii: "0") ? byte : UInt8(ascii: "/"))
-            } else {
-                bytes.append(byte)
-            }
-        }
+        let bytes = Array(token).replacing("~1".utf8, with: "/".utf8).replacing("~0".utf8, with: "~".utf8)
         return String(decoding: bytes, as: UTF8.self)
     }
 }
