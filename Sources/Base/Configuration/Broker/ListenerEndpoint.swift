@@ -27,9 +27,9 @@ package struct ListenerEndpoint: Hashable, Sendable, CustomStringConvertible {
 
     /// Parses `NAME://host:port`. The caller sets the security protocol. Returns nil for anything else.
     init?(_ text: String) {
-        guard let separator = Self.index(of: "://", in: text), separator != text.startIndex else { return nil }
-        let name = text[..<separator]
-        let rest = text[text.index(separator, offsetBy: 3)...]
+        guard let separator = text.firstRange(of: "://"), separator.lowerBound != text.startIndex else { return nil }
+        let name = text[..<separator.lowerBound]
+        let rest = text[separator.upperBound...]
         guard let colon = rest.lastIndex(of: ":"), let port = UInt16(rest[rest.index(after: colon)...]) else {
             return nil
         }
@@ -41,14 +41,5 @@ package struct ListenerEndpoint: Hashable, Sendable, CustomStringConvertible {
         }
         guard host.isEmpty || HostPort("[\(host)]:\(port)") != nil else { return nil }
         self.init(name: name.uppercased(), host: String(host), port: port, securityProtocol: .plaintext)
-    }
-
-    private static func index(of pattern: String, in text: String) -> String.Index? {
-        var start = text.startIndex
-        while start < text.endIndex {
-            if text[start...].hasPrefix(pattern) { return start }
-            start = text.index(after: start)
-        }
-        return nil
     }
 }
