@@ -32,20 +32,14 @@ package struct BalancerConfiguration: Hashable, Sendable {
     ///
     /// - Parameter text: returns the value of a config.
     package init(text: (String) -> String?) {
+        func number(_ name: String) -> Int64 { ConfigTable.broker.integer(of: name, text) }
         self.mode = Mode(rawValue: ConfigTable.broker.value(of: "apus.balancer.mode", text).text ?? "") ?? .off
-        self.bytesPerSecond = Self.number("apus.balancer.bytes.per.second", text)
-        self.diskPercentMax = Int(Self.number("apus.balancer.disk.percent.max", text))
-        self.planInterval = .milliseconds(Self.number("apus.balancer.interval.ms", text))
-        self.stableAfter = .milliseconds(Self.number("apus.balancer.stable.ms", text))
-        self.deadAfter = .milliseconds(Self.number("apus.balancer.dead.ms", text))
-        self.restAfterMove = .milliseconds(Self.number("apus.balancer.rest.ms", text))
-        self.stalledAfter = .milliseconds(Self.number("apus.balancer.stalled.ms", text))
-    }
-
-    private static func number(_ name: String, _ text: (String) -> String?) -> Int64 {
-        guard case .integer(let number) = ConfigTable.broker.value(of: name, text) else {
-            preconditionFailure("\(name) is an integer with a default")
-        }
-        return number
+        self.bytesPerSecond = number("apus.balancer.bytes.per.second")
+        self.diskPercentMax = Int(number("apus.balancer.disk.percent.max"))
+        self.planInterval = .milliseconds(number("apus.balancer.interval.ms"))
+        self.stableAfter = .milliseconds(number("apus.balancer.stable.ms"))
+        self.deadAfter = .milliseconds(number("apus.balancer.dead.ms"))
+        self.restAfterMove = .milliseconds(number("apus.balancer.rest.ms"))
+        self.stalledAfter = .milliseconds(number("apus.balancer.stalled.ms"))
     }
 }

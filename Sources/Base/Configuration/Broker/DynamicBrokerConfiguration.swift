@@ -31,18 +31,19 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
     /// Reads the configs from `layers`. Invalid dynamic values are replaced by the default, because another version may
     /// have accepted them.
     package init(_ layers: ConfigLayers) {
-        self.fetcherCount = Self.int("num.replica.fetchers", layers)
-        self.recoveryThreadsPerDirectory = Self.int("num.recovery.threads.per.data.dir", layers)
-        self.producerExpiration = .milliseconds(Int64(Self.int("producer.id.expiration.ms", layers)))
-        self.producersPerPartitionMax = Self.int("apus.producers.per.partition.max", layers)
-        self.producersPerBrokerMax = Self.int("apus.producers.per.broker.max", layers)
+        func int(_ name: String) -> Int { Int(ConfigTable.broker.integer(of: name, layers.text)) }
+        self.fetcherCount = int("num.replica.fetchers")
+        self.recoveryThreadsPerDirectory = int("num.recovery.threads.per.data.dir")
+        self.producerExpiration = .milliseconds(Int64(int("producer.id.expiration.ms")))
+        self.producersPerPartitionMax = int("apus.producers.per.partition.max")
+        self.producersPerBrokerMax = int("apus.producers.per.broker.max")
         self.cordonedDirectories = []
         if case .list(let directories) = Self.value("cordoned.log.dirs", layers) {
             self.cordonedDirectories = directories
         }
         self.leaderThrottledRate = Self.rate("leader.replication.throttled.rate", layers)
         self.followerThrottledRate = Self.rate("follower.replication.throttled.rate", layers)
-        self.remoteFetchWaitMax = .milliseconds(Int64(Self.int("remote.fetch.max.wait.ms", layers)))
+        self.remoteFetchWaitMax = .milliseconds(Int64(int("remote.fetch.max.wait.ms")))
         self.remoteFetchRate = Self.rate("remote.log.manager.fetch.max.bytes.per.second", layers)
         self.deadLetterPrefix = Self.value("errors.deadletterqueue.topic.name.prefix", layers).text ?? ""
         self.createsDeadLetterTopics =
@@ -52,13 +53,6 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
     private static func rate(_ name: String, _ layers: ConfigLayers) -> Int64? {
         guard case .integer(let rate) = Self.value(name, layers), rate < .max else { return nil }
         return rate
-    }
-
-    private static func int(_ name: String, _ layers: ConfigLayers) -> Int {
-        guard case .integer(let number) = Self.value(name, layers) else {
-            preconditionFailure("\(name) is an integer with a default")
-        }
-        return Int(number)
     }
 
     private static func value(_ name: String, _ layers: ConfigLayers) -> ConfigValue {

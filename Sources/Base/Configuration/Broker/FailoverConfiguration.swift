@@ -28,12 +28,11 @@ package struct FailoverConfiguration: Hashable, Sendable {
     /// - Parameter cluster: the dynamic configs of all brokers.
     package init(_ layers: ConfigLayers, cluster: [String: String] = [:]) {
         let layers = ConfigLayers(properties: layers.properties, dynamicDefault: cluster)
-        func number(_ name: String, _ text: (String) -> String?) -> Int64 {
-            if case .integer(let number) = ConfigTable.broker.value(of: name, text) { number } else { 0 }
-        }
         let timeouts = layers.text(Self.silenceKey) == nil ? [Self.sessionKey, Self.fetchKey, Self.lagKey] : []
-        let raised = timeouts.filter { name in number(name, layers.text) > number(name) { _ in nil } }
-        let milliseconds = number(Self.silenceKey, layers.text)
+        let raised = timeouts.filter { name in
+            ConfigTable.broker.integer(of: name, layers.text) > ConfigTable.broker.integer(of: name) { _ in nil }
+        }
+        let milliseconds = ConfigTable.broker.integer(of: Self.silenceKey, layers.text)
         let silence = milliseconds > 0 ? Interval.milliseconds(milliseconds) : nil
         self.raised = raised
         self.brokerSilence = raised.contains(Self.sessionKey) ? nil : silence

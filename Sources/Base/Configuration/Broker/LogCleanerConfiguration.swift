@@ -22,8 +22,8 @@ package struct LogCleanerConfiguration: Hashable, Sendable {
     /// Invalid dynamic values are replaced by the default, because another version may have accepted them.
     package init(_ layers: ConfigLayers) {
         let keys = BrokerConfigs.logCleaner + BrokerConfigs.apus
-        let settings = ConfigSettings(
-            values: Dictionary(uniqueKeysWithValues: keys.map { ($0.name, Self.value($0, layers)) }))
+        let values = keys.map { ($0.name, $0.validValue(layers.text($0.name)) ?? $0.defaultValue) }
+        let settings = ConfigSettings(values: Dictionary(uniqueKeysWithValues: values))
         self.isEnabled = settings.boolean("log.cleaner.enable")
         self.threadCount = settings.int("log.cleaner.threads")
         self.dedupeBufferBytes = settings.integer("log.cleaner.dedupe.buffer.size")
@@ -37,14 +37,5 @@ package struct LogCleanerConfiguration: Hashable, Sendable {
         self.pauseFactor = settings.integer("apus.log.cleaner.pause.factor")
         self.bytesPerSecondMax = settings.double("log.cleaner.io.max.bytes.per.second")
         self.backoff = settings.interval("log.cleaner.backoff.ms")
-    }
-
-    private static func value(_ key: ConfigKey, _ layers: ConfigLayers) -> ConfigValue {
-        guard let text = layers.text(key.name) else { return key.defaultValue }
-        do {
-            return try key.parse(text)
-        } catch {
-            return key.defaultValue
-        }
     }
 }

@@ -15,23 +15,14 @@ extension TopicConfiguration {
 extension TopicConfig {
     /// The value for a topic with `overrides`: its own, that of the first synonym that is set, or the default.
     func value(overrides: [String: String], layers: ConfigLayers) -> ConfigValue {
-        if let text = overrides[self.key.name], let value = Self.parsed(self.key, text) { return value }
+        if let value = self.key.validValue(overrides[self.key.name]) { return value }
         for synonym in self.synonyms {
             guard let text = layers.text(synonym.name) else { continue }
             guard let broker = ConfigTable.broker[synonym.name] else {
                 preconditionFailure("the synonym \(synonym.name) is not declared")
             }
-            if let value = Self.parsed(broker, text) { return synonym.scaled(value) }
+            if let value = broker.validValue(text) { return synonym.scaled(value) }
         }
         return self.defaultValue
-    }
-
-    private static func parsed(_ key: ConfigKey, _ text: String) -> ConfigValue? {
-        do {
-            return try key.parse(text)
-        } catch {
-            // Ignore a value that only another version accepts, so that the partition can be served.
-            return nil
-        }
     }
 }

@@ -103,7 +103,8 @@ package struct NodeConfigRules: Sendable {
     }
 
     private var cordonConflict: Conflict? {
-        let directories = ConfigValue.entries(self.layers.text("log.dirs") ?? self.value("log.dir").text)
+        let fallback = ConfigTable.broker.value(of: "log.dir", self.layers.text)
+        let directories = ConfigValue.entries(self.layers.text("log.dirs") ?? fallback.text)
         let missing = Set(ConfigValue.entries(self.layers.text("cordoned.log.dirs"))).filter {
             !BrokerConfigurationCheck.mayCordon($0, among: directories)
         }
@@ -124,14 +125,7 @@ package struct NodeConfigRules: Sendable {
     }
 
     /// - Parameter prefix: that of a listener, whose own value takes precedence.
-    private func value(_ name: String, prefix: String = "") -> ConfigValue {
-        ConfigTable.broker.value(of: name) { self.layers.text(prefix + $0) ?? self.layers.text($0) }
-    }
-
     private func integer(_ name: String, prefix: String = "") -> Int64 {
-        guard case .integer(let number) = self.value(name, prefix: prefix) else {
-            preconditionFailure("\(name) is an integer with a default")
-        }
-        return number
+        ConfigTable.broker.integer(of: name) { self.layers.text(prefix + $0) ?? self.layers.text($0) }
     }
 }

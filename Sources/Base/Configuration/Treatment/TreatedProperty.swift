@@ -20,14 +20,10 @@ struct TreatedProperty {
     }
 
     private static func isDefault(_ text: String, of key: ConfigKey) -> Bool {
-        do throws(ConfigValueError) {
-            let value = try key.parse(text)
-            // An empty value in a file means that the config is not set.
-            return value == key.defaultValue || (key.defaultValue == .null && value.text == "")
-        } catch {
-            // Invalid values are reported elsewhere.
-            return true
-        }
+        // Invalid values are reported elsewhere.
+        guard let value = key.validValue(text) else { return true }
+        // An empty value in a file means that the config is not set.
+        return value == key.defaultValue || (key.defaultValue == .null && value.text == "")
     }
 }
 
