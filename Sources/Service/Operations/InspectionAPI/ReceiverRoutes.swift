@@ -4,7 +4,6 @@ import Client
 import Configuration
 import Core
 import Inspection
-import Messages
 import Metadata
 import Serving
 
@@ -140,20 +139,7 @@ struct ReceiverRoutes: Sendable {
 
     /// Sets configs of all brokers as the caller. Nil deletes.
     private static func alter(_ configs: [(key: String, value: String?)], _ call: Call) async throws {
-        var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
-        resource.resourceType = ConfigResource.Kind.broker.rawValue
-        resource.configs = configs.map { key, value in
-            var config = IncrementalAlterConfigsRequest.AlterableConfig()
-            (config.name, config.value, config.configOperation) = (key, value, value == nil ? 1 : 0)
-            return config
-        }
-        var request = IncrementalAlterConfigsRequest()
-        request.resources = [resource]
-        guard
-            let refused = try await call.admin.cluster.request(request).responses.first(where: {
-                $0.errorCode != .noError
-            })
-        else { return }
-        throw APIError(refused.errorCode, refused.errorMessage ?? "\(refused.errorCode)")
+        let changes = configs.map { SettingChange($0.value == nil ? .delete : .set, $0.key, $0.value) }
+        try await call.admin.alter(.allBrokers, changes)
     }
 }
