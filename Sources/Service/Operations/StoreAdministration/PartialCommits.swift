@@ -88,7 +88,7 @@ struct PartialCommits {
     }
 
     private mutating func read(_ writeAheadLog: KafkaUUID, _ entries: [ObjectEntry]) throws {
-        for group in StoreIntegrity.groups(of: entries, size: \.size) {
+        for group in entries.batches(upTo: StoreIntegrity.groupBytesMax, weight: \.size) {
             for case (let entry, let object?) in zip(group, try self.session.get(group.map(\.key))) {
                 for chunk in try WriteAheadObject(object, key: entry.key).chunks {
                     guard self.logs[chunk.partition]?.manifest.writeAheadLog == writeAheadLog,

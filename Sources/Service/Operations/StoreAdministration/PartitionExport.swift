@@ -154,7 +154,7 @@ package final class PartitionExport {
             let current = try StoreInventory.partition(target.manifest.partition, self.session)?.get().manifest
             guard current?.id == target.manifest.id else { return target.manifest.key }
         }
-        for group in StoreIntegrity.groups(of: entries, size: \.size) {
+        for group in entries.batches(upTo: StoreIntegrity.groupBytesMax, weight: \.size) {
             for (entry, object) in zip(group, try self.session.get(group.map(\.key))) {
                 guard let object else { return entry.key }
                 try self.skippingDamage {

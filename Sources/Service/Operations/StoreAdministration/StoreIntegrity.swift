@@ -10,8 +10,8 @@ package struct StoreIntegrity: Sendable {
     /// The bytes of the segments and write-ahead objects that were read.
     package private(set) var byteCount: Int64 = 0
 
-    /// Segments are read a few at a time, so that the check needs about this much memory.
-    private static let groupBytesMax = 128 << 20
+    /// Objects are read a few at a time, so that a check, an export or a restore needs about this much memory.
+    static let groupBytesMax = 128 << 20
 
     /// - Parameters:
     ///   - topics: those of `inventory` that are checked.
@@ -32,20 +32,6 @@ package struct StoreIntegrity: Sendable {
         self.damage.sort { ($0.key, $0.reason) < ($1.key, $1.reason) }
     }
 
-    /// Consecutive items that can be in memory together.
-    static func groups<Item>(of items: [Item], size: (Item) -> Int) -> [[Item]] {
-        var (groups, bytes) = ([[Item]](), 0)
-        for item in items {
-            if groups.isEmpty || size(item) > Self.groupBytesMax - bytes {
-                groups.append([])
-                bytes = 0
-            }
-            groups[groups.count - 1].append(item)
-            bytes += size(item)
-        }
-        return groups
-    }
-
     private mutating func check(_ partition: StoreInventory.Partition, isQuick: Bool, _ session: StoreSession)
         throws(StoreFailure)
     {
@@ -55,7 +41,7 @@ package struct StoreIntegrity: Sendable {
         // The listing may have passed a segment before it was put, so a doubtful one is read.
         let wanted = manifest.segments.filter { !isQuick || partition.objects[$0.key(of: id)] != $0.objectBytes }
         var missing: [RemoteSegment] = []
-        for group in Self.groups(of: wanted, size: \.objectBytes) {
+        for group in wanted.batches(upTo: Self.groupBytesMax, weight: \.objectBytes) {
             for (segment, bytes) in zip(group, try session.get(group.map { $0.key(of: id) })) {
                 guard let bytes else {
                     missing.append(segment)
@@ -86,7 +72,7 @@ package struct StoreIntegrity: Sendable {
     {
         var tails = Dictionary(uniqueKeysWithValues: manifests.map { ($0.partition, WriteAheadTail(after: $0)) })
         var readCount = 0
-        for group in Self.groups(of: entries, size: \.size) {
+        for group in entries.batches(upTo: Self.groupBytesMax, weight: \.size) {
             // A writer deletes the objects that it does not need any more.
             for case (let entry, let bytes?) in zip(group, try session.get(group.map(\.key))) {
                 self.byteCount += Int64(bytes.count)
