@@ -1,3 +1,4 @@
+import Controller
 package import Core
 import Log
 package import System
@@ -77,7 +78,7 @@ package final class PartitionExport {
 
     private func folder(for manifest: Manifest) throws -> PartitionFolder {
         let folder = PartitionFolder(TopicPartition(topic: manifest.topic, partition: manifest.partition.partition))
-        guard RestorePlanner.isTopicName(manifest.topic) else {
+        guard TopicName.isValid(manifest.topic) else {
             throw DamagedObject(key: manifest.key, reason: "the name of its topic is invalid")
         }
         guard try self.directory.content(of: folder) == nil else {

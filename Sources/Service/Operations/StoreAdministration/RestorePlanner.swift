@@ -1,3 +1,4 @@
+import Controller
 import Coordination
 package import Core
 import Messages
@@ -41,7 +42,7 @@ package struct RestorePlanner {
         let newer = manifests.filter { $0.metadataOffset > backup.metadataOffset }
         for manifest in newer.sorted(by: { $0.metadataOffset < $1.metadataOffset }) {
             let (id, index) = (manifest.partition.topicID, Int(manifest.partition.partition.rawValue))
-            guard Self.isTopicName(manifest.topic), !InternalTopic.isInternal(manifest.topic),
+            guard TopicName.isValid(manifest.topic), !InternalTopic.isInternal(manifest.topic),
                 index < Self.partitionCountMax
             else { throw DamagedObject(key: manifest.key, reason: "its topic or partition is invalid") }
             let known = self.topics[manifest.topic].flatMap { $0.id == id ? $0.partitionCount : nil }
@@ -137,12 +138,6 @@ package struct RestorePlanner {
             throw DamagedObject(key: backup.key, reason: "its metadata is invalid: \(error)")
         }
         return image
-    }
-
-    /// Whether the name is safe in a path.
-    static func isTopicName(_ name: String) -> Bool {
-        (1...TopicPartition.topicLengthMax).contains(name.utf8.count) && name != "." && name != ".."
-            && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
     }
 
     /// Features, users, ACLs, roles, quotas and configs stay. Nodes register again.
