@@ -95,12 +95,7 @@ struct LeaderRequests: Sendable {
         deadline: Instant,
         completion: @escaping Completion<Void>
     ) {
-        var committed = OffsetCommitRequest.OffsetCommitRequestPartition()
-        (committed.partitionIndex, committed.committedOffset) = (partition.partition, offset)
-        var topic = OffsetCommitRequest.OffsetCommitRequestTopic()
-        (topic.name, topic.partitions) = (partition.topic, [committed])
-        var request = OffsetCommitRequest()
-        (request.groupId, request.topics) = (group, [topic])
+        let request = OffsetCommitRequest(group: group, [partition: offset])
         self.ask(request, newest: 9, of: coordinator, deadline: deadline, completion: completion) { response in
             // A client that joins the group must not make the cluster look unavailable.
             response.topics.first?.partitions.first.map {
