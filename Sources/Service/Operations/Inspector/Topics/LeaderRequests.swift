@@ -111,29 +111,18 @@ struct LeaderRequests: Sendable {
         let attempts = Attempts<Value>(loop: self.client.loop, deadline: deadline, completion: completion) {
             self.leader(of: partition)
         } send: { leader, finished in
+            func fail(_ reason: String) { finished(.failure(Failure(broker: leader, reason: reason))) }
             guard let channel = self.client.channel(to: leader) else {
                 if self.client.metadata.brokers[leader] == nil { self.client.requestRefresh() }
-                return finished(.failure(Failure(broker: leader, reason: "there is no connection")))
+                return fail("there is no connection")
             }
             // Requests of a connection are answered in order, so more would only lengthen the wait of a slow broker.
-            guard channel.pendingCount < Self.pendingMax else {
-                return finished(.failure(Failure(broker: leader, reason: "it does not respond")))
-            }
+            guard channel.pendingCount < Self.pendingMax else { return fail("it does not respond") }
             channel.send(message, newest: newest, timeout: self.client.configuration.requestTimeout) { result in
                 switch result.map(read) {
                 case .success((.noError, let value)?): finished(.success(value))
-                case .success(let answer):
-                    finished(
-                        .failure(
-                            Failure(
-                                broker: leader, reason: answer.map { "it answers \($0.0)" } ?? "it omits the partition")
-                        ))
-                case .failure(let error):
-                    finished(
-                        .failure(
-                            Failure(
-                                broker: leader,
-                                reason: "\(error)")))
+                case .success(let answer): fail(answer.map { "it answers \($0.0)" } ?? "it omits the partition")
+                case .failure(let error): fail("\(error)")
                 }
             }
         }
