@@ -15,7 +15,7 @@ extension InspectorParts.Environment {
         metadata: PublishedMetadata, platform: NodePlatform, loop: EventLoop, log: Logger
     ) throws(StartError) {
         let web = WebPost(allowedURLs: configuration.inspection.allowedURLs, clusterID: clusterID)
-        self.init(calendar: try Self.calendar(named: configuration.inspection.timeZone)) {
+        self.init(calendar: try Self.calendar(named: configuration.inspection.timeZone, in: platform.fileSystem)) {
             web.send($0, to: $1, completion: $2)
         } measure: {
             sampler.measure(on: loop, completion: $0)
@@ -30,21 +30,13 @@ extension InspectorParts.Environment {
         }
     }
 
-    private static func calendar(named name: String) throws(StartError) -> ReportCalendar {
+    private static func calendar(named name: String, in files: FileSystemPort) throws(StartError) -> ReportCalendar {
         guard name != "UTC" else { return ReportCalendar(name: name, rules: .utc) }
-        let refusal = StartError(
+        if let rules = TimeZoneRules.read(name, in: files) { return ReportCalendar(name: name, rules: rules) }
+        throw StartError(
             .system,
             "apus.inspection.time.zone=\(name): this system has no such time zone; use a name such as Europe/Berlin, and install tzdata"
         )
-        guard let systemPath = TimeZoneRules.path(of: name) else { throw refusal }
-        let path = BundledFiles.fallback(for: systemPath) ?? systemPath
-        do {
-            return ReportCalendar(
-                name: name,
-                rules: try TimeZoneRules(file: try InputFile.contents(of: path, bytesMax: TimeZoneRules.fileBytesMax)))
-        } catch {
-            throw refusal
-        }
     }
 }
 
