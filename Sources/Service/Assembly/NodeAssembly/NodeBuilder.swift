@@ -103,7 +103,7 @@ package struct NodeBuilder {
         for component in broker?.components ?? [ImmediatePublisher(metadata)] { components.add(component) }
         let calls = broker?.calls ?? components.add(self.callsOfController(node, location))
         let services =
-            if let broker { try self.services(ServiceHost(node, broker, quorum: quorum)) } else {
+            if let broker { try self.services(ServiceHost(node: node, broker: broker, quorum: quorum)) } else {
                 try self.servicesOfController(calls)
             }
         node.configChanges.connect(calls)

@@ -54,8 +54,9 @@ package struct ServiceAssembly {
     private mutating func assemble() throws(StartError) {
         let host = self.host
         let leases = LeaseDriver(
-            configuration: host.configuration, gate: host.meters.throughput, calls: host.calls, metadata: host.metadata,
-            platform: host.platform, log: host.logs.logger("broker"), metrics: host.metrics)
+            configuration: host.configuration, gate: host.broker.records.meters.throughput, calls: host.calls,
+            metadata: host.metadata, platform: host.platform, log: host.node.logs.logger("broker"),
+            metrics: host.node.metrics)
         self.add(leases)
         let inspector = host.configuration.inspection.isEnabled ? try self.addInspector() : nil
         if let inspector { try self.addMetering(leases, inspector) }
@@ -66,21 +67,22 @@ package struct ServiceAssembly {
 
         let virtual = host.platform.clock.host == nil ? nil : host.platform.computing
         let node = APINode(
-            id: host.configuration.nodeID, clusterID: host.clusterID, authorizer: host.access.authorizer,
+            id: host.configuration.nodeID, clusterID: host.node.clusterID, authorizer: host.node.access.authorizer,
             metadata: host.metadata, virtual: virtual)
         let schemas = RegistryAccess(
-            host.coordinators.schemas, catalog: host.schemaGate.catalog, clients: try self.clients())
-        let records = RecordsRoutes(reports: host.reports, schemas: schemas)
+            host.coordinators.schemas, catalog: host.broker.schemaGate.catalog, clients: try self.clients())
+        let reports = host.broker.reports
+        let records = RecordsRoutes(reports: reports, schemas: schemas)
         // Commands reach these routes over their Kafka connection too.
         var commandRoutes = (InspectionRoutes(inspector).all + UsageRoutes(inspector).all).map(\.inTurns)
         commandRoutes += ThroughputRoutes(leases: leases).all
-        commandRoutes += RecoveryRoutes(recoveries: host.recoveries, reports: host.reports).all.map(\.inTurns)
+        commandRoutes += RecoveryRoutes(recoveries: host.broker.recoveries, reports: reports).all.map(\.inTurns)
         commandRoutes += SchemaRoutes(schemas).all
         commandRoutes += try self.addMirrors(inspector, schemas)
         let urls = host.configuration.connectAllowedURLs
         let transport = WebConnectTransport(allowedURLs: urls)
         commandRoutes +=
-            ConnectRoutes(allowedURLs: urls, transport: transport, reports: host.reports, inspector: inspector).all
+            ConnectRoutes(allowedURLs: urls, transport: transport, reports: reports, inspector: inspector).all
         commandRoutes += TableRoutes(tables).all.map(\.inTurns)
         if self.takesCommands {
             let router = Router(node: node, routes: commandRoutes + records.groupReads.map(\.inTurns))
@@ -88,8 +90,7 @@ package struct ServiceAssembly {
         }
         guard host.configuration.management.isEnabled else { return }
 
-        var routes =
-            AdministrationRoutes.all(reports: host.reports, notes: inspector) + SessionRoutes.all + commandRoutes
+        var routes = AdministrationRoutes.all(reports: reports, notes: inspector) + SessionRoutes.all + commandRoutes
         let memory = host.configuration.memory
         let threads = SearchThreads(
             fetchedBytes: memory[.httpFetches], matchBytes: memory[.httpMatches], virtual: virtual)
@@ -101,7 +102,7 @@ package struct ServiceAssembly {
     private var takesCommands: Bool {
         let configuration = self.host.configuration
         // A simulated broker does not get the service loop only for its store.
-        let showsTables = self.host.tables != nil && self.makeEnvironment == nil
+        let showsTables = self.host.broker.tables != nil && self.makeEnvironment == nil
         return configuration.inspection.isEnabled || self.host.coordinators.schemas.isEnabled || showsTables
             || configuration.mirrorDirectory != nil || !configuration.connectAllowedURLs.isEmpty
     }
@@ -113,20 +114,23 @@ package struct ServiceAssembly {
         if let environment = self.makeEnvironment?() {
             return self.add(InspectorService(on: host, clients: clients, environment: environment))
         }
+        let records = host.broker.records
         let sampler = try NodeSampler(
-            configuration: host.configuration, platform: host.platform, metrics: host.metrics,
+            configuration: host.configuration, platform: host.platform, metrics: host.node.metrics,
             broker: BrokerSampler(
-                replication: host.replication, metadata: host.metadata, traffic: host.meters.traffic,
-                coordinators: host.coordinators, store: host.store, reports: host.reports, metrics: host.metrics))
+                replication: records.replication, metadata: host.metadata, traffic: records.meters.traffic,
+                coordinators: host.coordinators, store: host.broker.store, reports: host.broker.reports,
+                metrics: host.node.metrics))
         let environment = try InspectorParts.Environment(
-            configuration: host.configuration, clusterID: host.clusterID, sampler: sampler, reports: host.reports,
-            metadata: host.metadata, platform: host.platform, loop: clients.loop, log: host.logs.logger("inspection"))
+            configuration: host.configuration, clusterID: host.node.clusterID, sampler: sampler,
+            reports: host.broker.reports, metadata: host.metadata, platform: host.platform, loop: clients.loop,
+            log: host.node.logs.logger("inspection"))
         let inspector = self.add(InspectorService(on: host, clients: clients, environment: environment))
         if let store = host.platform.objectStore {
             inspector.add(
                 local: StoreProbe(
-                    store, broker: host.configuration.nodeID, replication: host.replication, pace: self.pace,
-                    loop: clients.loop, metrics: host.metrics))
+                    store, broker: host.configuration.nodeID, replication: records.replication, pace: self.pace,
+                    loop: clients.loop, metrics: host.node.metrics))
         }
         return inspector
     }
@@ -136,9 +140,9 @@ package struct ServiceAssembly {
         inspector.add(ThroughputChecks(leases: leases, pace: self.pace))
         self.add(
             LedgerDriver(
-                replication: host.replication, meter: host.meters.usage, leases: leases, inspector: inspector,
-                loop: try self.clients().loop, control: host.platform.control, process: host.platform.seed >> 32,
-                metrics: host.metrics, tables: host.tables))
+                replication: host.broker.records.replication, meter: host.broker.records.meters.usage, leases: leases,
+                inspector: inspector, loop: try self.clients().loop, control: host.platform.control,
+                process: host.platform.seed >> 32, metrics: host.node.metrics, tables: host.broker.tables))
     }
 
     private mutating func addMirrors(_ inspector: InspectorService?, _ schemas: RegistryAccess) throws(StartError)
@@ -153,11 +157,11 @@ package struct ServiceAssembly {
             return schemas.copy
         }
         let service = try MirrorService(
-            mirrors, ownClientID: InspectionWriter.clientID(of: host.incarnationID), replication: host.replication,
-            metrics: host.metrics
+            mirrors, ownClientID: InspectionWriter.clientID(of: host.broker.incarnationID),
+            replication: host.broker.records.replication, metrics: host.node.metrics
         ) { () throws(StartError) in
-            self.add(
-                ServiceClients(on: try self.addLoop("mirror"), configuration: host.configuration, peers: host.peers))
+            let loop = try self.addLoop("mirror")
+            return self.add(ServiceClients(on: loop, configuration: host.configuration, peers: host.broker.peers))
         }
         if let service {
             self.add(service)
@@ -168,10 +172,10 @@ package struct ServiceAssembly {
 
     /// Nil without an object store.
     private func makeTableMonitor(_ inspector: InspectorService?) -> TableMonitor? {
-        guard let tables = self.host.tables else { return nil }
+        guard let tables = self.host.broker.tables else { return nil }
         let monitor = TableMonitor(
             tables: tables, metadata: self.host.metadata, calls: self.host.calls, pace: self.pace,
-            metrics: self.host.metrics)
+            metrics: self.host.node.metrics)
         inspector?.add(monitor)
         return monitor
     }
@@ -181,17 +185,18 @@ package struct ServiceAssembly {
         let instances = ConsumerInstances(
             clients: try self.clients(), control: self.host.platform.control,
             countMax: settings.int("apus.rest.consumer.instances.max"),
-            idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))), metrics: self.host.metrics)
+            idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))), metrics: self.host.node.metrics)
         return self.add(instances)
     }
 
     private mutating func addManagementServer(_ router: Router) throws(StartError) {
         let host = self.host
-        let charge = TableCharge(meters: host.meters, throttle: host.throttle, clientID: ServiceClients.userClientID)
-        let catalog: IcebergCatalog? = host.tables.map {
+        let charge = TableCharge(
+            meters: host.broker.records.meters, throttle: host.broker.throttle, clientID: ServiceClients.userClientID)
+        let catalog: IcebergCatalog? = host.broker.tables.map {
             IcebergCatalog(
-                tables: $0, metadata: host.metadata, charge: charge, log: host.logs.logger("management"),
-                metrics: host.metrics)
+                tables: $0, metadata: host.metadata, charge: charge, log: host.node.logs.logger("management"),
+                metrics: host.node.metrics)
         }
         let clients = try self.clients()
         let loop = try self.addLoop("management")
@@ -200,9 +205,10 @@ package struct ServiceAssembly {
         self.add(
             try ManagementServer(
                 configuration: host.configuration, network: loop.network, kafka: host.platform.dataNetwork,
-                security: host.security, credentials: ScramCredentials(metadata: host.metadata, tokens: host.tokens),
-                access: host.access, calls: host.calls, metadata: host.metadata, content: content,
-                log: host.logs.logger("management"), metrics: host.metrics))
+                security: host.node.security,
+                credentials: ScramCredentials(metadata: host.metadata, tokens: host.node.tokens),
+                access: host.node.access, calls: host.calls, metadata: host.metadata, content: content,
+                log: host.node.logs.logger("management"), metrics: host.node.metrics))
     }
 
     @discardableResult
@@ -214,7 +220,7 @@ package struct ServiceAssembly {
     private mutating func addLoop(_ name: String) throws(StartError) -> ServiceLoop {
         do {
             let loop = try self.makeLoop(name)
-            self.host.metrics.registerStalls(of: loop)
+            self.host.node.metrics.registerStalls(of: loop)
             return self.add(try ServiceLoop(loop, beside: self.host.platform.dataNetwork))
         } catch {
             throw StartError(.system, "cannot create the node's threads: \(error)")
@@ -225,7 +231,8 @@ package struct ServiceAssembly {
     private mutating func clients() throws(StartError) -> ServiceClients {
         if let clients = self.sharedClients { return clients }
         let loop = try self.addLoop("service")
-        let clients = self.add(ServiceClients(on: loop, configuration: self.host.configuration, peers: self.host.peers))
+        let clients = self.add(
+            ServiceClients(on: loop, configuration: self.host.configuration, peers: self.host.broker.peers))
         self.sharedClients = clients
         return clients
     }
