@@ -15,10 +15,9 @@ extension InspectorService: TopicNoteStore {
             configuration: host.configuration, clusterID: host.node.clusterID, loop: clients.loop,
             metadata: host.metadata, calls: host.calls, authorizer: host.node.access.authorizer,
             log: host.node.logs.logger("inspection"), metrics: host.node.metrics,
-            process: InspectorParts.Process(
-                incarnationID: host.broker.incarnationID,
-                isRegistered: { [epoch = host.broker.records.replication.brokerEpoch] in epoch.value != .unknown },
-                readOutline: { [weak quorum = host.quorum] in quorum?.readOutline(completion: $0) }),
+            incarnationID: host.broker.incarnationID,
+            isRegistered: { [epoch = host.broker.records.replication.brokerEpoch] in epoch.value != .unknown },
+            readOutline: { [weak quorum = host.quorum] in quorum?.readOutline(completion: $0) },
             environment: environment)
         self.init(
             parts, clients: clients, coordinator: host.coordinators.management, topicCreation: host.broker.topicCreation

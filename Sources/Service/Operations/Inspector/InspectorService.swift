@@ -39,7 +39,7 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
     ) {
         // The requests of a connection are answered in order, so each kind of work has its own client.
         self.clients = (0..<4).map { _ in
-            clients.makeClient(id: InspectionWriter.clientID(of: parts.process.incarnationID))
+            clients.makeClient(id: InspectionWriter.clientID(of: parts.incarnationID))
         }
         let requests = self.clients.map { LeaderRequests(client: $0, metadata: parts.metadata) }
         self.parts = parts

@@ -68,7 +68,7 @@ final class HelpCaller: @unchecked Sendable {
         let (now, time) = (self.parts.loop.now, self.parts.loop.clock.wall)
         self.help.running(period: Self.lookInterval, now: now)
         // A broker that the cluster has accepted may load its logs for long.
-        let isLoading = !self.isServing && self.hasController && self.parts.process.isRegistered()
+        let isLoading = !self.isServing && self.hasController && self.parts.isRegistered()
         guard !isLoading else { return self.help.wait(now: now, time: time) }
         let isInDoubt = self.help.isInDoubt(now: now)
         if isInDoubt { self.readDisk() }
@@ -111,7 +111,7 @@ final class HelpCaller: @unchecked Sendable {
     private func readDisk() {
         guard case .none = self.source else { return }
         self.source = .reading
-        self.parts.process.readOutline { image in
+        self.parts.readOutline { image in
             self.parts.loop.execute {
                 guard case .reading = self.source else { return }
                 self.source = .disk(image)

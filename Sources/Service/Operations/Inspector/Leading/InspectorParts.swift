@@ -41,23 +41,6 @@ final class FindingSources: Sendable {
 
 /// What inspection needs of its broker.
 package struct InspectorParts: Sendable {
-    /// What is known about a broker before it serves.
-    package struct Process: Sendable {
-        let incarnationID: KafkaUUID
-        let isRegistered: @Sendable () -> Bool
-        /// Reads the brokers and the receivers from the metadata log on the disk. It completes on any thread.
-        let readOutline: @Sendable (@escaping @Sendable (MetadataImage) -> Void) -> Void
-
-        package init(
-            incarnationID: KafkaUUID, isRegistered: @escaping @Sendable () -> Bool,
-            readOutline: @escaping @Sendable (@escaping @Sendable (MetadataImage) -> Void) -> Void
-        ) {
-            self.incarnationID = incarnationID
-            self.isRegistered = isRegistered
-            self.readOutline = readOutline
-        }
-    }
-
     /// Some bytes that a broker keeps across restarts.
     package struct SavedState: Sendable {
         /// What earlier processes have written last.
@@ -103,15 +86,19 @@ package struct InspectorParts: Sendable {
     let authorizer: Authorizer?
     let log: Logger
     let metrics: MetricRegistry
-    let process: Process
+    let incarnationID: KafkaUUID
+    let isRegistered: @Sendable () -> Bool
+    /// Reads the brokers and the receivers from the metadata log on the disk. It completes on any thread.
+    let readOutline: @Sendable (@escaping @Sendable (MetadataImage) -> Void) -> Void
     let environment: Environment
     let pace: Pace
 
     /// - Parameter loop: the service loop.
     package init(
         configuration: BrokerConfiguration, clusterID: String, loop: EventLoop, metadata: PublishedMetadata,
-        calls: NodeCalls,
-        authorizer: Authorizer?, log: Logger, metrics: MetricRegistry, process: Process, environment: Environment
+        calls: NodeCalls, authorizer: Authorizer?, log: Logger, metrics: MetricRegistry, incarnationID: KafkaUUID,
+        isRegistered: @escaping @Sendable () -> Bool,
+        readOutline: @escaping @Sendable (@escaping @Sendable (MetadataImage) -> Void) -> Void, environment: Environment
     ) {
         self.configuration = configuration
         self.clusterID = clusterID
@@ -121,7 +108,9 @@ package struct InspectorParts: Sendable {
         self.authorizer = authorizer
         self.log = log
         self.metrics = metrics
-        self.process = process
+        self.incarnationID = incarnationID
+        self.isRegistered = isRegistered
+        self.readOutline = readOutline
         self.environment = environment
         self.pace = Pace(interval: configuration.inspection.interval)
     }
