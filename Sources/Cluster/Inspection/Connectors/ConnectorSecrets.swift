@@ -269,9 +269,7 @@ extension Dictionary where Key == String, Value == JSONValue {
     }
 
     /// An object with sorted keys.
-    package var asObject: JSONValue {
-        JSONValue.object(self.keys.sorted().map { JSONValue.Member(name: $0, value: self[$0] ?? .null) })
-    }
+    package var asObject: JSONValue { self.json }
 }
 
 extension JSONValue {

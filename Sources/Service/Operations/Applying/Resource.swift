@@ -1,5 +1,6 @@
 import Administration
 package import Core
+import Inspection
 package import Metadata
 
 /// Something that a file declares or that a cluster has.
@@ -124,9 +125,7 @@ extension String {
 extension JSONValue {
     /// An object with the fields that are not null, sorted by name.
     init(fields: [String: JSONValue]) {
-        let sorted = fields.filter { $0.value != .null }.sorted { $0.key < $1.key }
-        let members: [Member] = sorted.map { Member(name: $0.key, value: $0.value) }
-        self = .object(members)
+        self = fields.filter { $0.value != .null }.asObject
     }
 
     init(words: [String]) { self = .array(words.map { JSONValue.string($0) }) }
