@@ -1,7 +1,6 @@
 import Chaos
 import Configuration
 import Core
-import Glibc
 import System
 
 /// `apus health`
@@ -29,8 +28,6 @@ enum HealthCommand {
     /// The port of `apus.http.listener` in the package and in `apus dev`.
     static let usualPort: UInt16 = 9404
     private static let timeout = Interval.seconds(3)
-    /// A node's answer is much smaller.
-    private static let answerBytesMax = 64 << 10
 
     private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         guard parsed.operands.isEmpty || !parsed.isGiven("--dir") else {
@@ -79,67 +76,14 @@ enum HealthCommand {
         }
         if address.host.isEmpty { address.host = "localhost" }
         let path = parsed.has("--ready") || given == "/ready" ? "/ready" : "/health"
-        let answer: String
-        do throws(SystemError) {
-            answer = try self.ask(address, "GET \(path) HTTP/1.0\r\nHost: \(address)\r\n\r\n")
+        var request = WebRequest(url: "http://\(address)\(path)")
+        request.timeout = self.timeout
+        do throws(TransferError) {
+            let response = try request.sendAndWait()
+            return (response.status == 200, response.text.trimmed)
         } catch {
             throw CommandFailure(
-                "no answer from \(address): \(error); check that the node runs and has this apus.http.listener")
-        }
-        let status = answer.prefix(16).split(separator: " ").dropFirst().first
-        guard answer.hasPrefix("HTTP/"), let status, let end = answer.firstRange(of: "\r\n\r\n") else {
-            throw CommandFailure("\(address) does not answer with HTTP; use the address in apus.http.listener")
-        }
-        return (status == "200", answer[end.upperBound...].trimmed)
-    }
-
-    /// Sends `request` to the first address of the host that accepts a connection, and returns the answer.
-    private static func ask(_ address: HTTPListenerAddress, _ request: String) throws(SystemError) -> String {
-        var hints = addrinfo()
-        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-        var first: UnsafeMutablePointer<addrinfo>?
-        var failure = SystemError(number: EHOSTUNREACH, operation: "cannot resolve the host")
-        guard getaddrinfo(address.host, "\(address.port)", &hints, &first) == 0, let first else { throw failure }
-        defer { freeaddrinfo(first) }
-        let deadline = MonotonicClock.now() + self.timeout
-        for entry in sequence(first: first, next: \.pointee.ai_next).map(\.pointee) {
-            let descriptor = socket(entry.ai_family, entry.ai_socktype | Int32(SOCK_NONBLOCK.rawValue), 0)
-            guard descriptor >= 0 else { continue }
-            defer { close(descriptor) }
-            do throws(SystemError) {
-                guard connect(descriptor, entry.ai_addr, entry.ai_addrlen) == 0 || errno == EINPROGRESS else {
-                    throw SystemError(number: errno, operation: "connect")
-                }
-                try self.wait(for: POLLOUT, on: descriptor, until: deadline)
-                guard send(descriptor, request, request.utf8.count, Int32(MSG_NOSIGNAL)) > 0 else {
-                    throw SystemError(number: errno, operation: "connect")
-                }
-            } catch {
-                failure = error
-                continue
-            }
-            return try self.receive(descriptor, until: deadline)
-        }
-        throw failure
-    }
-
-    private static func receive(_ descriptor: Int32, until deadline: Instant) throws(SystemError) -> String {
-        var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 4096)
-        while bytes.count < self.answerBytesMax {
-            try self.wait(for: POLLIN, on: descriptor, until: deadline)
-            let count = chunk.withUnsafeMutableBytes { recv(descriptor, $0.baseAddress, $0.count, 0) }
-            guard count > 0 else { break }
-            bytes += chunk[..<count]
-        }
-        return String(decoding: bytes, as: UTF8.self)
-    }
-
-    private static func wait(for event: Int32, on descriptor: Int32, until deadline: Instant) throws(SystemError) {
-        var wanted = pollfd(fd: descriptor, events: Int16(event), revents: 0)
-        let milliseconds = Int32(clamping: (deadline - MonotonicClock.now()).milliseconds)
-        guard milliseconds > 0, poll(&wanted, 1, milliseconds) == 1 else {
-            throw SystemError(number: ETIMEDOUT, operation: "waiting")
+                "no answer from \(address): \(error.reason); check that the node runs and has this apus.http.listener")
         }
     }
 }
