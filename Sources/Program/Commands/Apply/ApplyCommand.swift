@@ -42,7 +42,7 @@ enum ApplyCommand {
         }
         let session = try ClientSession(parsed)
         defer { session.close() }
-        let (plan, problems) = try session.administer(parsed) { admin -> (ApplyPlan, [String]) in
+        let (plan, problems) = try session.administer { admin -> (ApplyPlan, [String]) in
             let applier = Applier(admin, resources, options: options)
             let plan = try await applier.plan()
             let refusals = parsed.has("--check") ? [] : try await applier.validate(plan)
@@ -55,7 +55,7 @@ enum ApplyCommand {
         if plan.steps.contains(where: { !$0.losses.isEmpty }), !parsed.has("--yes") {
             try self.confirm(parsed, terminal)
         }
-        let failures = try session.administer(parsed) {
+        let failures = try session.administer {
             try await Applier($0, resources, options: options).execute(plan)
         }
         for failure in failures { terminal.complain(failure) }

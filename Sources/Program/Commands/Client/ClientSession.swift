@@ -10,6 +10,8 @@ import Wire
 struct ClientSession: Sendable {
     let runtime: ClientRuntime
     let configuration: ClientConfiguration
+    /// The value of `--timeout`.
+    private let timeout: Interval?
 
     static let options = ConnectionOptions.declarations + [ClusterConnection.contextOption]
 
@@ -34,7 +36,8 @@ struct ClientSession: Sendable {
         let properties = connection.properties
         var configuration = ClientConfiguration(bootstrapServers: try connection.bootstrapServers())
         configuration.clientID = options.clientID ?? properties["client.id"] ?? "apus"
-        if let timeout = try parsed.interval("--timeout") {
+        self.timeout = try parsed.interval("--timeout")
+        if let timeout = self.timeout {
             // A broker that knows the timeout of a request has a second to report it.
             let limit = min(timeout, .milliseconds(Int64(Int32.max))) + .seconds(1)
             configuration.requestTimeout = min(configuration.requestTimeout, limit)
@@ -65,18 +68,14 @@ struct ClientSession: Sendable {
     ) throws -> Value {
         let session = try ClientSession(parsed)
         defer { session.close() }
-        return try session.administer(parsed, body)
+        return try session.administer(body)
     }
 
     /// Runs `body` with an `Admin`. The session stays open.
-    func administer<Value: Sendable>(
-        _ parsed: ParsedCommand, _ body: @escaping @Sendable (Admin) async throws -> Value
-    ) throws -> Value {
-        let cluster = self.makeCluster()
-        defer { cluster.close() }
-        var admin = Admin(cluster)
-        admin.timeout = try parsed.interval("--timeout") ?? .seconds(30)
-        return try OneShot.run { [admin] in try await body(admin) }
+    func administer<Value: Sendable>(_ body: @escaping @Sendable (Admin) async throws -> Value) throws -> Value {
+        let admin = Admin(self.makeCluster(), timeout: self.timeout ?? .seconds(30))
+        defer { admin.cluster.close() }
+        return try OneShot.run { try await body(admin) }
     }
 
     static let timeoutOption = OptionDeclaration(

@@ -102,7 +102,7 @@ enum ConnectCommand {
                 throw CommandFailure("port \(port) is in use or privileged; choose another --port")
             }
         }
-        try session.administer(parsed) {
+        try session.administer {
             try await setup.prepare(RouteCall(admin: $0, command: parsed, absence: Self.absence))
         }
         do {

@@ -173,9 +173,7 @@ enum ConsumeCommand {
             return [(topic, try ProduceCommand.partitionCount(of: topic, session))]
         }
         let selection = try TopicSelection("--include", parsed, isAlwaysPattern: true)
-        let cluster = session.makeCluster()
-        defer { cluster.close() }
-        let topics = try OneShot.run { try await selection.topics(Admin(cluster)) }.filter { !$0.isInternal }
+        let topics = try session.administer { try await selection.topics($0) }.filter { !$0.isInternal }
         guard !topics.isEmpty else { throw CommandFailure("no topic matches --include") }
         return topics.map { ($0.name, $0.partitions.count) }
     }

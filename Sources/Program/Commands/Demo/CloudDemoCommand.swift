@@ -68,7 +68,7 @@ struct CloudDemoCommand {
 
     /// The disk that the demo deletes could have the only replica of a topic that the user has created since.
     private func refuseOtherTopics(in cluster: LocalCluster, _ session: ClientSession) throws {
-        let topics = try session.administer(self.parsed) { try await $0.topics() }
+        let topics = try session.administer { try await $0.topics() }
         func isOfDemo(_ name: String) -> Bool { name.hasPrefix("demo-") && Int(name.dropFirst(5)) != nil }
         guard let topic = topics.first(where: { !isOfDemo($0.name) && !$0.isInternal }) else { return }
         throw CommandFailure(
@@ -101,9 +101,7 @@ struct CloudDemoCommand {
     }
 
     private func partitionCount(of node: Int, in topic: String, _ session: ClientSession) throws -> Int {
-        let client = session.makeCluster()
-        defer { client.close() }
-        return try OneShot.run { try await Admin(client).topics([topic]).first?.partitions ?? [] }
-            .count { $0.leader.rawValue == node }
+        let partitions = try session.administer { try await $0.topics([topic]).first?.partitions ?? [] }
+        return partitions.count { $0.leader.rawValue == node }
     }
 }

@@ -80,10 +80,7 @@ struct DemoCommand {
     private func coordinator(
         of group: String, _ topic: String, _ session: ClientSession
     ) throws -> (node: Int, partitions: Int) {
-        let client = session.makeCluster()
-        defer { client.close() }
-        return try OneShot.run {
-            let admin = Admin(client)
+        try session.administer { admin in
             guard let node = try await admin.describeGroup(group)?.coordinator, node >= 0 else {
                 throw CommandFailure("group '\(group)' has no coordinator")
             }

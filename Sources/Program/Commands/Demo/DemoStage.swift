@@ -103,11 +103,8 @@ struct DemoStage {
     /// Creates a topic with min.insync.replicas=2.
     func createTopic(_ session: ClientSession, isCloud: Bool = false, configs: [String: String] = [:]) throws -> String
     {
-        let client = session.makeCluster()
-        defer { client.close() }
         let topic = "demo-\(WallClock.now().rawValue / 1000)"
-        try OneShot.run {
-            let admin = Admin(client)
+        try session.administer { admin in
             var draft = TopicDraft(
                 topic, partitionCount: Int32(Self.partitionCount), replicationFactor: Int16(Self.replicationFactor))
             draft.settings = [.init(name: "min.insync.replicas", value: "2")]

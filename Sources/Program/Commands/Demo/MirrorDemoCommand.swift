@@ -123,9 +123,7 @@ struct MirrorDemoCommand {
         guard let aside = turned["topics"]?.array?.compactMap({ $0.text("aside_topic") }).first else {
             throw CommandFailure("the failback has set no record aside")
         }
-        let client = old.makeCluster()
-        defer { client.close() }
-        let count = try OneShot.run { try await AsideExport.export(aside, Admin(client)) { _ in }.printed }
+        let count = try old.administer { admin in try await AsideExport.export(aside, admin) { _ in }.printed }
         self.terminal.line("records set aside      \(count) (in topic \(aside))")
         guard count == Self.lateCount else { throw CommandFailure("\(Self.lateCount) records should be set aside") }
     }
@@ -151,9 +149,7 @@ struct MirrorDemoCommand {
     private func call(
         _ path: String, _ body: KeyValuePairs<String, JSONValue>?, _ session: ClientSession, method: String = "POST"
     ) throws -> JSONValue {
-        let client = session.makeCluster()
-        defer { client.close() }
-        return try OneShot.run { try await RouteCall(admin: Admin(client)).json(method, "/mirrors" + path, body: body) }
+        try session.administer { try await RouteCall(admin: $0).json(method, "/mirrors" + path, body: body) }
     }
 
     /// Posts to one broker until `isDone` accepts the response.
@@ -162,12 +158,10 @@ struct MirrorDemoCommand {
         _ path: String, _ body: KeyValuePairs<String, JSONValue>?, _ session: ClientSession,
         until isDone: @escaping @Sendable (JSONValue) -> Bool
     ) throws -> JSONValue {
-        let client = session.makeCluster()
-        defer { client.close() }
-        return try OneShot.run {
+        try session.administer { admin in
             let deadline = ContinuousClock.now + Self.patience
             while true {
-                let json = try await RouteCall(admin: Admin(client)).json("POST", "/mirrors" + path, body: body)
+                let json = try await RouteCall(admin: admin).json("POST", "/mirrors" + path, body: body)
                 if isDone(json) { return json }
                 guard ContinuousClock.now < deadline else { throw CommandFailure("the mirror does not catch up") }
                 try await Task.sleep(for: .milliseconds(100))
@@ -177,11 +171,9 @@ struct MirrorDemoCommand {
 
     /// A hash of the offsets, times and values of each partition.
     private func digests(of topic: String, _ session: ClientSession) throws -> [Int] {
-        let client = session.makeCluster()
-        defer { client.close() }
-        return try (0..<Int32(DemoStage.partitionCount)).map { index in
-            try OneShot.run {
-                try await client.fold(
+        try (0..<Int32(DemoStage.partitionCount)).map { index in
+            try session.administer { admin in
+                try await admin.cluster.fold(
                     TopicPartition(topic: topic, partition: PartitionIndex(index)), into: Hasher(),
                     timeout: .seconds(60)
                 ) { hasher, record in

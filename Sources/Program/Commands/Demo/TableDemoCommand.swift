@@ -74,7 +74,7 @@ struct TableDemoCommand {
         let deadline = ContinuousClock.now + Self.patience
         while true {
             do {
-                let response = try session.administer(self.parsed) {
+                let response = try session.administer {
                     try await RegistryCall(admin: $0).json("POST", "/subjects/\(topic)-value/versions", body)
                 }
                 guard let number = response["id"]?.integer, let id = Int32(exactly: number) else {

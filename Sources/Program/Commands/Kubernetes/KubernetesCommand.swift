@@ -203,7 +203,7 @@ private enum RoundTripCommand {
         let session = try ClientSession(parsed)
         defer { session.close() }
         let topic = "apus-test-\(UInt32.random(in: 0...UInt32.max))"
-        let count: Int = try session.administer(parsed) { admin in
+        let count: Int = try session.administer { admin in
             let brokers = try await admin.describeCluster().brokers
             let partitionCount = max(brokers.count, 1)
             try await admin.createTopic(TopicDraft(topic, partitionCount: Int32(clamping: partitionCount)))
@@ -211,7 +211,7 @@ private enum RoundTripCommand {
         }
         var status: Int32 = 0
         do {
-            try session.administer(parsed) { try await $0.waitForLeaders(of: topic, partitionCount: count) }
+            try session.administer { try await $0.waitForLeaders(of: topic, partitionCount: count) }
             try Self.exchange(topic, partitionCount: count, session)
             let records = count * Self.recordsPerPartition
             AdminOutput.show(
@@ -222,7 +222,7 @@ private enum RoundTripCommand {
             status = 1
         }
         do {
-            try session.administer(parsed) { try await $0.deleteTopic(topic) }
+            try session.administer { try await $0.deleteTopic(topic) }
         } catch {
             terminal.complain("warning: the topic \(topic) remains: \(error)")
         }

@@ -114,11 +114,8 @@ enum ProduceCommand {
     }
 
     static func partitionCount(of topic: String, _ session: ClientSession, creating: Bool = false) throws -> Int {
-        let cluster = session.makeCluster()
-        defer { cluster.close() }
-        let count: Int? = try OneShot.run {
-            let admin = Admin(cluster)
-            return try await creating
+        let count: Int? = try session.administer { admin in
+            try await creating
                 ? admin.partitionCount(creating: topic) : admin.topics([topic]).first?.partitions.count
         }
         guard let count, count > 0 else {

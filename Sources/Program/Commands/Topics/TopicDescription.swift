@@ -81,7 +81,7 @@ struct TopicDescription: Sendable {
         defer { session.close() }
         let impatient = session.impatientAdmin(try parsed.interval("--timeout") ?? self.controllerPatience)
         defer { impatient.cluster.close() }
-        let (found, existing) = try session.administer(parsed) { admin in
+        let (found, existing) = try session.administer { admin in
             var found: [TopicDescription] = []
             let zones = try await self.zones(admin)
             let topics = try await selection.topics(admin).filter { id == nil || $0.id.description == id }
