@@ -83,11 +83,6 @@ struct ClientSession: Sendable {
 
     static let jsonOption = OptionDeclaration.flag("--json", "Print JSON.")
 
-    /// The value of `--compression`.
-    static func compression(_ parsed: ParsedCommand) -> CompressionSetting {
-        CompressionSetting(parsed.value("--compression").flatMap { CompressionCodec(name: $0) } ?? .none)
-    }
-
     static let compressionOption = OptionDeclaration(
         "--compression", value: "CODEC", completion: .choices(CompressionCodec.allCases.map(\.name)),
         "The compression of batches; default: none.")

@@ -94,12 +94,9 @@ enum ProduceCommand {
             default: .all
             }
         configuration.isIdempotent = configuration.acknowledgement == .all
-        configuration.compression = ClientSession.compression(parsed)
-        if parsed.value("--compression") == nil,
-            let name = try configs?.choice("compression.type", of: CompressionCodec.allCases.map(\.name))
-        {
-            configuration.compression = CompressionSetting(CompressionCodec(name: name) ?? .none)
-        }
+        let codecs = CompressionCodec.allCases.map(\.name)
+        let codec = try parsed.value("--compression") ?? configs?.choice("compression.type", of: codecs)
+        configuration.compression = CompressionSetting(codec.flatMap { CompressionCodec(name: $0) } ?? .none)
         let limit = ProducerConfiguration.batchBytesLimit
         configuration.batchBytesMax =
             try parsed.integer("--batch-size", least: 1, most: limit) ?? configs?.integer("batch.size", in: 0...limit)
