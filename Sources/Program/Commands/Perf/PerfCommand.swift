@@ -94,13 +94,10 @@ enum PerfCommand {
         let producer = try PerfProducer(load, configuration, cluster: cluster)
         let cpuAtStart = clock()
         producer.start()
-        var report: PerfReport
-        while true {
-            let isEnded = producer.ended.wait(seconds: 1) != nil
-            report = producer.report()
-            if isEnded { break }
-            if !parsed.has("--quiet") { terminal.progress(report.progress) }
+        while producer.ended.wait(seconds: 1) == nil {
+            if !parsed.has("--quiet") { terminal.progress(producer.report().progress) }
         }
+        var report = producer.report()
         self.show(&report, usage, cpuAtStart: cpuAtStart, parsed, terminal)
         guard let error = report.firstError else { return 0 }
         let remedy =
@@ -126,14 +123,11 @@ enum PerfCommand {
             configuration, cluster: cluster)
         let cpuAtStart = clock()
         consumer.start()
-        var report: PerfReport
-        while true {
-            let ended = consumer.ended.wait(seconds: 1)
-            report = consumer.report()
-            if case .failure(let error) = ended { throw error }
-            if ended != nil { break }
-            if !parsed.has("--quiet") { terminal.progress(report.progress) }
+        while consumer.ended.wait(seconds: 1) == nil {
+            if !parsed.has("--quiet") { terminal.progress(consumer.report().progress) }
         }
+        try consumer.ended.wait().get()
+        var report = consumer.report()
         self.show(&report, usage, cpuAtStart: cpuAtStart, parsed, terminal)
         return 0
     }
