@@ -1,6 +1,7 @@
 import Chaos
 import Core
 import Tables
+import Wire
 
 /// Orders in Avro. All fields of an order follow from its number, so that a record and a row can be checked alone.
 struct DemoOrders: ValueEncoding {
@@ -10,13 +11,10 @@ struct DemoOrders: ValueEncoding {
         """
     static let fieldNames = ["number", "article", "cents"]
     private static let articles = ["tea", "coffee", "cocoa", "honey", "bread"].map { Array($0.utf8) }
+    /// The size of the magic byte and the id of the schema.
+    private static let prefixSize = 5
 
-    /// The magic byte and the id of the schema.
-    private let prefix: [UInt8]
-
-    init(schemaID: Int32) {
-        self.prefix = [0] + withUnsafeBytes(of: schemaID.bigEndian) { [UInt8]($0) }
-    }
+    let schemaID: Int32
 
     /// The fields of an order, in the order of the schema. The number must not be negative.
     static func fields(of number: Int) -> [ColumnValue?] {
@@ -26,17 +24,19 @@ struct DemoOrders: ValueEncoding {
     func bytes(of order: WrittenValue) -> [UInt8] {
         let number = Int(order.rawValue)
         let article = Self.article(of: number)
-        var value = self.prefix
-        Self.append(number, to: &value)
-        Self.append(article.count, to: &value)
-        value += article
-        Self.append(Self.cents(of: number), to: &value)
-        return value
+        var writer = ByteWriter()
+        writer.writeInt8(0)
+        writer.writeInt32(self.schemaID)
+        writer.writeVarlong(Int64(number))
+        writer.writeVarlong(Int64(article.count))
+        writer.writeRaw(ByteSlice(article))
+        writer.writeVarlong(Int64(Self.cents(of: number)))
+        return writer.finish().array
     }
 
     func value(in bytes: UnsafeRawBufferPointer) -> WrittenValue? {
         var doubled: Int64 = 0
-        for (index, byte) in bytes.dropFirst(self.prefix.count).prefix(5).enumerated() {
+        for (index, byte) in bytes.dropFirst(Self.prefixSize).prefix(5).enumerated() {
             doubled |= Int64(byte & 0x7f) << (7 * index)
             if byte < 0x80 { break }
         }
@@ -47,13 +47,4 @@ struct DemoOrders: ValueEncoding {
     private static func article(of number: Int) -> [UInt8] { self.articles[number % self.articles.count] }
 
     private static func cents(of number: Int) -> Int { 199 + number % 47 * 50 }
-
-    private static func append(_ number: Int, to value: inout [UInt8]) {
-        var rest = number * 2
-        while rest > 0x7f {
-            value.append(UInt8(rest & 0x7f) | 0x80)
-            rest >>= 7
-        }
-        value.append(UInt8(rest))
-    }
 }
