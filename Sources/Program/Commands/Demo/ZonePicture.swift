@@ -1,17 +1,10 @@
 /// The zones of a cluster as text: the running nodes, and how many partitions each zone leads.
-package struct ZonePicture: Equatable, Sendable {
-    package struct Zone: Equatable, Sendable {
-        package var name: String
-        package var nodes: [Int]
-        package var runningNodes: [Int] = []
-        package var leaderCount = 0
-
-        package init(name: String, nodes: [Int], runningNodes: [Int] = [], leaderCount: Int = 0) {
-            self.name = name
-            self.nodes = nodes
-            self.runningNodes = runningNodes
-            self.leaderCount = leaderCount
-        }
+struct ZonePicture: Equatable, Sendable {
+    struct Zone: Equatable, Sendable {
+        var name: String
+        var nodes: [Int]
+        var runningNodes: [Int] = []
+        var leaderCount = 0
 
         var state: String {
             switch self.runningNodes.count {
@@ -22,14 +15,14 @@ package struct ZonePicture: Equatable, Sendable {
         }
     }
 
-    package var zones: [Zone]
-    package var partitionCount: Int
+    var zones: [Zone]
+    var partitionCount: Int
 
     /// The zone that leads the most partitions, or the first of them.
-    package var busiest: Zone? { self.zones.max { ($0.leaderCount, $1.name) < ($1.leaderCount, $0.name) } }
+    var busiest: Zone? { self.zones.max { ($0.leaderCount, $1.name) < ($1.leaderCount, $0.name) } }
 
     /// One line per zone.
-    package var lines: [String] {
+    var lines: [String] {
         let nameWidth = self.zones.map(\.name.count).max() ?? 0
         let texts = self.zones.map { $0.nodes.map(String.init).joined(separator: ", ") }
         let textWidth = texts.map(\.count).max() ?? 0
@@ -42,7 +35,7 @@ package struct ZonePicture: Equatable, Sendable {
     }
 
     /// All zones on one line.
-    package var line: String {
+    var line: String {
         let zones = self.zones.map { "\($0.name) \($0.runningNodes.isEmpty ? "LOST" : "\($0.leaderCount)")" }
         return "leaders: " + zones.joined(separator: ", ")
     }
