@@ -150,34 +150,23 @@ extension LogDump {
     }
 
     /// The value of a control record. It begins with its version.
-    private static func content(
-        of type: ControlRecordType, _ value: ByteSlice
-    ) throws(DecodeError) -> JSONValue {
+    private static func content(of type: ControlRecordType, _ value: ByteSlice) throws(DecodeError) -> JSONValue {
+        let message: any KafkaMessage.Type =
+            switch type {
+            case .abort, .commit: EndTxnMarker.self
+            case .leaderChange: LeaderChangeMessage.self
+            case .snapshotHeader: SnapshotHeaderRecord.self
+            case .snapshotFooter: SnapshotFooterRecord.self
+            case .kraftVersion: KRaftVersionRecord.self
+            case .kraftVoters: VotersRecord.self
+            }
         var reader = ByteReader(value)
         let stored = try reader.readInt16()
-        func version(_ known: ClosedRange<Int16>) -> Int16 { min(max(stored, known.lowerBound), known.upperBound) }
-        switch type {
-        case .abort, .commit:
-            // This message does not contain its version.
-            return ReflectedValue.json(try EndTxnMarker(from: &reader, version: version(EndTxnMarker.validVersions)))
-        case .leaderChange:
-            return try self.message(LeaderChangeMessage.self, value, version(LeaderChangeMessage.validVersions))
-        case .snapshotHeader:
-            return try self.message(SnapshotHeaderRecord.self, value, version(SnapshotHeaderRecord.validVersions))
-        case .snapshotFooter:
-            return try self.message(SnapshotFooterRecord.self, value, version(SnapshotFooterRecord.validVersions))
-        case .kraftVersion:
-            return try self.message(KRaftVersionRecord.self, value, version(KRaftVersionRecord.validVersions))
-        case .kraftVoters:
-            return try self.message(VotersRecord.self, value, version(VotersRecord.validVersions))
-        }
-    }
-
-    private static func message<Message: KafkaMessage>(
-        _ type: Message.Type, _ value: ByteSlice, _ version: Int16
-    ) throws(DecodeError) -> JSONValue {
-        var reader = ByteReader(value)
-        return ReflectedValue.json(try Message(from: &reader, version: version))
+        // All messages but the marker have the version as their first field.
+        if type != .abort, type != .commit { reader = ByteReader(value) }
+        let version = min(max(stored, message.validVersions.lowerBound), message.validVersions.upperBound)
+        let decoded: any KafkaMessage = try message.init(from: &reader, version: version)
+        return ReflectedValue.json(decoded)
     }
 }
 
