@@ -43,19 +43,24 @@ extension LogDump {
         ]
         var fields: [DumpField] = []
         var kind = "record"
-        if header.isControl {
-            kind = "controlRecord"
-            fields = self.control(record, at: position, &report)
-        } else if self.isMetadata {
-            kind = "metadataRecord"
-            fields = self.metadata(record, at: position, &report)
-        } else if self.isGroupLog {
-            kind = "groupRecord"
-            fields = self.group(record, at: position, &report)
-        } else if self.isShareLog {
-            kind = "shareRecord"
-            fields = self.share(record, at: position, &report)
-        } else {
+        do {
+            if header.isControl {
+                kind = "controlRecord"
+                fields = self.control(record, at: position, &report)
+            } else if self.isMetadata {
+                kind = "metadataRecord"
+                fields = try self.metadata(record)
+            } else if self.isGroupLog {
+                kind = "groupRecord"
+                fields = try self.group(record)
+            } else if self.isShareLog {
+                kind = "shareRecord"
+                fields = try self.share(record)
+            } else {
+                fields = self.plain(record)
+            }
+        } catch {
+            report.problem(at: position, "cannot decode the \(kind) with offset \(record.offset): \(error)")
             fields = self.plain(record)
         }
         guard self.showsRecords, self.options.offsets.contains(record.offset) else { return }
@@ -78,60 +83,45 @@ extension LogDump {
         ]
     }
 
-    private func metadata(_ record: Record, at position: Int64, _ report: inout DumpReport) -> [DumpField] {
-        do throws(MetadataRecordError) {
-            let decoded = try MetadataRecord(decoding: record.value ?? .empty)
-            // The associated value of the case is the message.
-            let message = Mirror(reflecting: decoded).children.first.map { ReflectedValue.json($0.value) } ?? .null
-            return [.text("record", decoded.name), DumpField("content", message)]
-        } catch {
-            report.problem(at: position, "cannot decode the metadata record with offset \(record.offset): \(error)")
-            return self.plain(record)
-        }
+    private func metadata(_ record: Record) throws(MetadataRecordError) -> [DumpField] {
+        let decoded = try MetadataRecord(decoding: record.value ?? .empty)
+        // The associated value of the case is the message.
+        let message = Mirror(reflecting: decoded).children.first.map { ReflectedValue.json($0.value) } ?? .null
+        return [.text("record", decoded.name), DumpField("content", message)]
     }
 
     /// The type, key and value of a group record. The value is null for a tombstone.
-    private func group(_ record: Record, at position: Int64, _ report: inout DumpReport) -> [DumpField] {
-        do throws(DecodeError) {
-            let stored = EncodedRecord(key: record.key ?? .empty, value: record.value)
-            guard let decoded = try GroupRecord.decode(stored, producer: nil),
-                var content = Mirror(reflecting: decoded).children.first
-            else { return self.plain(record) }
-            if case .streams(let streams) = decoded, let inner = Mirror(reflecting: streams).children.first {
-                content = inner
-            }
-            // The associated values of the case are the key and the value.
-            let parts = Mirror(reflecting: content.value).children.map { ReflectedValue.json($0.value) }
-            return [.text("record", content.label ?? ""), DumpField("key", parts[0]), DumpField("value", parts[1])]
-        } catch {
-            report.problem(at: position, "cannot decode the group record with offset \(record.offset): \(error)")
-            return self.plain(record)
+    private func group(_ record: Record) throws(DecodeError) -> [DumpField] {
+        let stored = EncodedRecord(key: record.key ?? .empty, value: record.value)
+        guard let decoded = try GroupRecord.decode(stored, producer: nil),
+            var content = Mirror(reflecting: decoded).children.first
+        else { return self.plain(record) }
+        if case .streams(let streams) = decoded, let inner = Mirror(reflecting: streams).children.first {
+            content = inner
         }
+        // The associated values of the case are the key and the value.
+        let parts = Mirror(reflecting: content.value).children.map { ReflectedValue.json($0.value) }
+        return [.text("record", content.label ?? ""), DumpField("key", parts[0]), DumpField("value", parts[1])]
     }
 
     /// Like `group`, for a record of `__share_group_state`.
-    private func share(_ record: Record, at position: Int64, _ report: inout DumpReport) -> [DumpField] {
-        do throws(DecodeError) {
-            let stored = EncodedRecord(key: record.key ?? .empty, value: record.value)
-            var reader = ByteReader(stored.key)
-            let name: String
-            let value: JSONValue?
-            switch try reader.readInt16() {
-            case ShareSnapshotKey.recordType:
-                name = "shareSnapshot"
-                value = try stored.decodedValue(ShareSnapshotValue.self).map { ReflectedValue.json($0) }
-            case ShareUpdateKey.recordType:
-                name = "shareUpdate"
-                value = try stored.decodedValue(ShareUpdateValue.self).map { ReflectedValue.json($0) }
-            default: return self.plain(record)
-            }
-            // Both keys have the same fields.
-            let key = ReflectedValue.json(try ShareSnapshotKey(from: &reader, version: 0))
-            return [.text("record", name), DumpField("key", key), DumpField("value", value ?? .null)]
-        } catch {
-            report.problem(at: position, "cannot decode the share record with offset \(record.offset): \(error)")
-            return self.plain(record)
+    private func share(_ record: Record) throws(DecodeError) -> [DumpField] {
+        let stored = EncodedRecord(key: record.key ?? .empty, value: record.value)
+        var reader = ByteReader(stored.key)
+        let name: String
+        let value: JSONValue?
+        switch try reader.readInt16() {
+        case ShareSnapshotKey.recordType:
+            name = "shareSnapshot"
+            value = try stored.decodedValue(ShareSnapshotValue.self).map { ReflectedValue.json($0) }
+        case ShareUpdateKey.recordType:
+            name = "shareUpdate"
+            value = try stored.decodedValue(ShareUpdateValue.self).map { ReflectedValue.json($0) }
+        default: return self.plain(record)
         }
+        // Both keys have the same fields.
+        let key = ReflectedValue.json(try ShareSnapshotKey(from: &reader, version: 0))
+        return [.text("record", name), DumpField("key", key), DumpField("value", value ?? .null)]
     }
 
     private mutating func control(_ record: Record, at position: Int64, _ report: inout DumpReport) -> [DumpField] {
