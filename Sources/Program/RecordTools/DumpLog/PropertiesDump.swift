@@ -12,7 +12,7 @@ enum PropertiesDump {
                 report.problem("line \(index + 1): expected a key, '\(separator)' and a value")
                 continue
             }
-            let (key, value) = (Self.trimmed(parts[0]), Self.trimmed(parts[1]))
+            let (key, value) = (parts[0].trimmed, parts[1].trimmed)
             report.row("property", [.text("key", key), .text("value", value)])
             values[key] = value
         }
@@ -36,10 +36,5 @@ enum PropertiesDump {
         if values["version"] != "0" { wrong.append("version is not 0") }
         if values["topic_id"].flatMap({ KafkaUUID($0) }) == nil { wrong.append("topic_id is not a valid id") }
         return wrong
-    }
-
-    private static func trimmed(_ text: Substring) -> String {
-        let front = text.drop { $0 == " " || $0 == "\t" }
-        return String(front.reversed().drop { $0 == " " || $0 == "\t" || $0 == "\r" }.reversed())
     }
 }
