@@ -244,16 +244,8 @@ struct ChaosCommand {
     private func write(_ result: RunResult) throws {
         guard let folder = self.parsed.value("--report") else { return }
         try Self.write(try Self.json(result), to: Self.resultFile(folder, result.scenario, result.cluster))
-        var results: [RunResult] = []
-        for cluster in ClusterKind.allCases {
-            let path = Self.resultFile(folder, result.scenario, cluster)
-            guard let contents = FileManager.default.contents(atPath: path) else { continue }
-            do {
-                results.append(try JSONDecoder().decode(RunResult.self, from: contents))
-            } catch {
-                throw CommandFailure("\(path) was written by another version; delete it")
-            }
-        }
+        let paths = ClusterKind.allCases.map { Self.resultFile(folder, result.scenario, $0) }
+        let results = try paths.filter { FileManager.default.fileExists(atPath: $0) }.map { try ChaosPage.result($0) }
         try Self.write(ReportPage(results).html, to: "\(folder)/\(result.scenario).html")
     }
 

@@ -40,7 +40,7 @@ enum ChaosPage {
         do {
             return try JSONDecoder().decode(RunResult.self, from: contents)
         } catch {
-            throw CommandFailure("\(path) was written by another version")
+            throw CommandFailure("\(path) was written by another version; delete it")
         }
     }
 }
