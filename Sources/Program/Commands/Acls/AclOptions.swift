@@ -115,7 +115,7 @@ package struct AclOptions {
     /// A host limits the ACLs of a principal. Without one, it would have no effect.
     private func checkHosts() throws {
         for (_, principal, host) in Self.sides
-        where self.parsed.has(option: host) && !self.parsed.has(option: principal) {
+        where self.parsed.isGiven(host) && !self.parsed.isGiven(principal) {
             throw CommandFailure("\(host) requires \(principal)")
         }
     }
@@ -152,7 +152,7 @@ package struct AclOptions {
 
     /// The filters for the ACLs to list: those of the resources, or all.
     func listFilters() throws -> [AccessControlFilter] {
-        let pattern = self.parsed.has(option: "--resource-pattern-type") ? try self.pattern() : .any
+        let pattern = self.parsed.isGiven("--resource-pattern-type") ? try self.pattern() : .any
         let resources = self.resources
         guard !resources.isEmpty else { return [AccessControlFilter()] }
         return resources.map {
@@ -163,7 +163,7 @@ package struct AclOptions {
     /// The filters for the ACLs to remove: those that the same options would add. Without a principal, those of all
     /// principals; without operations, those of all operations.
     package func removalFilters() throws -> [AccessControlFilter] {
-        if Self.sides.contains(where: { self.parsed.has(option: $0.principal) }) {
+        if Self.sides.contains(where: { self.parsed.isGiven($0.principal) }) {
             return try self.entries().map {
                 AccessControlFilter(
                     resourceType: $0.resourceType, resourceName: $0.resourceName, patternType: $0.patternType,
@@ -173,7 +173,7 @@ package struct AclOptions {
         try self.checkHosts()
         let pattern = try self.pattern()
         let isNarrowed =
-            self.parsed.has(option: "--operation") || self.parsed.has("--producer") || self.parsed.has("--consumer")
+            self.parsed.isGiven("--operation") || self.parsed.has("--producer") || self.parsed.has("--consumer")
         return try self.operations().flatMap { resource, operations in
             (isNarrowed ? operations : [.any]).map {
                 AccessControlFilter(
@@ -182,8 +182,4 @@ package struct AclOptions {
             }
         }
     }
-}
-
-extension ParsedCommand {
-    fileprivate func has(option: String) -> Bool { self.value(option) != nil }
 }
