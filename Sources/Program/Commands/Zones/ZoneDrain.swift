@@ -19,7 +19,7 @@ enum ZoneDrain {
     }
 
     static func drain(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let zone = self.zone(parsed)
+        let zone = parsed.operands[0]
         let waits = !parsed.has("--no-wait")
         let outcome = try ClientSession.administer(parsed) { admin in
             let leaders = try await admin.drainZone(zone)
@@ -74,22 +74,11 @@ enum ZoneDrain {
     }
 
     static func restore(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let zone = self.zone(parsed)
+        let zone = parsed.operands[0]
         let wasDrained = try ClientSession.administer(parsed) { try await $0.restoreZone(zone) }
-        if parsed.has("--json") {
-            terminal.line(
-                JSONValue.object([
-                    "zone": .string(zone), "drained": .boolean(false), "wasDrained": .boolean(wasDrained),
-                ])
-                .text)
-        } else {
-            terminal.line(wasDrained ? "Zone \(zone) was restored." : "Zone \(zone) was not drained.")
-        }
+        AdminOutput.show(
+            .object(["zone": .string(zone), "drained": .boolean(false), "wasDrained": .boolean(wasDrained)]),
+            or: [wasDrained ? "Zone \(zone) was restored." : "Zone \(zone) was not drained."], parsed, terminal)
         return 0
-    }
-
-    private static func zone(_ parsed: ParsedCommand) -> String {
-        guard let zone = parsed.operands.first else { preconditionFailure("the parser asks for the zone") }
-        return zone
     }
 }
