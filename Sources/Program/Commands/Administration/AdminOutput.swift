@@ -83,6 +83,12 @@ enum AdminOutput {
 
     static func text(_ nodes: [NodeID]) -> String { nodes.map(\.description).joined(separator: ",") }
 
+    /// The first five partitions, for a message.
+    static func excerpt(of partitions: [TopicPartition]) -> String {
+        let names = partitions.prefix(5).map(\.description)
+        return names.joined(separator: ", ") + (names.count < partitions.count ? " and others" : "")
+    }
+
     /// `1 partition`, `2 partitions`.
     static func counted(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
 

@@ -4,9 +4,6 @@ import Configuration
 import Core
 
 extension ClusterOverview {
-    /// The maximum number of partitions that a line names.
-    private static let namedMax = 5
-
     /// The exit status of `apus cluster status`.
     var status: Int32 {
         switch self.condition {
@@ -23,9 +20,7 @@ extension ClusterOverview {
         }
         if self.brokers.allSatisfy(\.isFenced) { return "the cluster is down: all brokers are fenced; see their logs" }
         guard !self.offline.isEmpty else { return nil }
-        let names = self.offline.prefix(Self.namedMax).map(\.description).joined(separator: ", ")
-        return "no leader for \(names)\(self.offline.count > Self.namedMax ? " and others" : ""); "
-            + "start the brokers that have their replicas"
+        return "no leader for \(AdminOutput.excerpt(of: self.offline)); start the brokers that have their replicas"
     }
 
     /// `3 of 3 brokers up, controller 1`

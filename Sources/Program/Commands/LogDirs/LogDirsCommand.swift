@@ -30,8 +30,6 @@ enum LogDirsCommand {
             ])
     }
 
-    /// The maximum number of partitions in a message.
-    private static let namedMax = 5
     private static let directory = OperandDeclaration("DIRECTORY", "The path, as in 'apus log-dirs describe'.")
     private static let brokerOption = OptionDeclaration("--broker", value: "ID", required: true, "The broker.")
     private static let noWait = OptionDeclaration.flag("--no-wait", "Do not wait until the replicas have moved.")
@@ -151,9 +149,8 @@ enum LogDirsCommand {
     private static func report(_ outcome: MoveOutcome, _ parsed: ParsedCommand, _ terminal: Terminal) -> Int32 {
         outcome.view.print(or: outcome.text, parsed, terminal)
         guard !outcome.givenUp.isEmpty else { return 0 }
-        let names = outcome.givenUp.sorted().prefix(self.namedMax).map { "\($0)" }.joined(separator: ", ")
-        let more = outcome.givenUp.count > self.namedMax ? " and others" : ""
-        terminal.complain("the move of \(names)\(more) was given up; the log of broker \(outcome.plan.broker) says why")
+        let names = AdminOutput.excerpt(of: outcome.givenUp.sorted())
+        terminal.complain("the move of \(names) was given up; the log of broker \(outcome.plan.broker) says why")
         return 1
     }
 

@@ -6,8 +6,6 @@ import Core
 /// `apus zones drain` and `apus zones restore`.
 enum ZoneDrain {
     private static let pause = Duration.milliseconds(50)
-    /// The maximum number of partitions in a message.
-    private static let namedMax = 5
 
     /// The result of draining a zone.
     private struct Outcome: Sendable {
@@ -65,12 +63,11 @@ enum ZoneDrain {
         guard !outcome.left.isEmpty else {
             return terminal.line("Zone \(zone) is drained: \(outcome.before) leaders were moved.")
         }
-        let names = outcome.left.prefix(self.namedMax).map { "\($0)" }.joined(separator: ", ")
-        let more = outcome.left.count > self.namedMax ? " and others" : ""
+        let names = AdminOutput.excerpt(of: outcome.left)
         let reason =
             outcome.stuck.count == outcome.left.count
             ? "no replica outside of drained zones is in sync" : "they did not move in time"
-        terminal.complain("zone \(zone) is drained, but \(outcome.left.count) leaders stay: \(names)\(more); \(reason)")
+        terminal.complain("zone \(zone) is drained, but \(outcome.left.count) leaders stay: \(names); \(reason)")
     }
 
     static func restore(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
