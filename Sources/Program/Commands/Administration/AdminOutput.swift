@@ -72,11 +72,8 @@ enum AdminOutput {
 
     /// An object with `topic`, `partition` and further members.
     static func json(_ partition: TopicPartition, _ members: KeyValuePairs<String, JSONValue> = [:]) -> JSONValue {
-        let name: [JSONValue.Member] = [
-            .init(name: "topic", value: .string(partition.topic)),
-            .init(name: "partition", value: self.json(partition.partition)),
-        ]
-        return .object(name + members.map { .init(name: $0.key, value: $0.value) })
+        JSONValue.object(["topic": .string(partition.topic), "partition": self.json(partition.partition)])
+            .adding(members)
     }
 
     // MARK: Text
@@ -106,5 +103,13 @@ enum AdminOutput {
         let (filled, percent) = (Int(share * Double(width)), "\(Int(share * 100))%")
         return "[" + String(repeating: "#", count: filled) + String(repeating: "-", count: width - filled) + "] "
             + String(repeating: " ", count: 4 - percent.count) + percent
+    }
+}
+
+extension JSONValue {
+    /// This object with further members at its end.
+    func adding(_ members: KeyValuePairs<String, JSONValue>) -> JSONValue {
+        guard case .object(let own) = self else { preconditionFailure("only an object has members") }
+        return .object(own + members.map { Member(name: $0.key, value: $0.value) })
     }
 }

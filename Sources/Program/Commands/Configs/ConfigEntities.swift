@@ -83,11 +83,8 @@ struct ConfigEntities: Sendable {
             case .group: .groups
             case .clientMetrics: .clientMetrics
             }
-        let name: [JSONValue.Member] = [
-            .init(name: "entityType", value: .string(kind.rawValue)),
-            .init(name: "entityName", value: owner == .allBrokers ? .null : .string(owner.resourceName)),
-        ]
-        return .object(name + members.map { .init(name: $0.key, value: $0.value) })
+        let name: JSONValue = owner == .allBrokers ? .null : .string(owner.resourceName)
+        return JSONValue.object(["entityType": .string(kind.rawValue), "entityName": name]).adding(members)
     }
 
     private static func type(_ parsed: ParsedCommand) throws(CommandLineError) -> Kind? {

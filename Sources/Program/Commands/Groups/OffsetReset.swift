@@ -217,13 +217,8 @@ enum OffsetReset {
     }
 
     private static func json(_ row: Row, group: String?) -> JSONValue {
-        var members: [JSONValue.Member] = [
-            .init(name: "topic", value: .string(row.partition.topic)),
-            .init(name: "partition", value: AdminOutput.json(row.partition.partition)),
-            .init(name: "committed", value: AdminOutput.json(count: row.committed?.rawValue)),
-            .init(name: "new", value: .integer(row.new.rawValue)),
-        ]
-        if let group { members.append(.init(name: "group", value: .string(group))) }
-        return .object(members)
+        let committed = AdminOutput.json(count: row.committed?.rawValue)
+        let json = AdminOutput.json(row.partition, ["committed": committed, "new": .integer(row.new.rawValue)])
+        return group.map { json.adding(["group": .string($0)]) } ?? json
     }
 }

@@ -157,11 +157,8 @@ private struct Election: Sendable {
         let elected = JSONValue.boolean(self.outcome.value == true)
         let leader = AdminOutput.json(count: self.leader?.rawValue)
         let error = AdminOutput.json(self.outcome.error)
-        guard let report = self.report else {
-            return AdminOutput.json(self.outcome.subject, ["elected": elected, "leader": leader, "error": error])
-        }
-        return AdminOutput.json(
-            self.outcome.subject, ["elected": elected, "leader": leader, "error": error, "report": report])
+        let json = AdminOutput.json(self.outcome.subject, ["elected": elected, "leader": leader, "error": error])
+        return self.report.map { json.adding(["report": $0]) } ?? json
     }
 }
 

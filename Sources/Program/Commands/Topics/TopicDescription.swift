@@ -225,26 +225,21 @@ struct TopicDescription: Sendable {
     var json: JSONValue {
         let partitions = self.shown.map { index -> JSONValue in
             let partition = self.topic.partitions[index]
-            var members: [JSONValue.Member] = [
-                .init(name: "partition", value: .integer(Int64(index))),
-                .init(name: "leader", value: .integer(Int64(partition.leader.rawValue))),
-                .init(name: "leaderEpoch", value: .integer(Int64(partition.leaderEpoch.rawValue))),
-                .init(name: "replicas", value: .array(partition.replicas.map { .integer(Int64($0.rawValue)) })),
-                .init(name: "isr", value: .array(partition.isr.map { .integer(Int64($0.rawValue)) })),
-            ]
             let move = self.move(index)
-            for (name, replicas) in [("addingReplicas", move?.adding), ("removingReplicas", move?.removing)] {
-                members.append(.init(name: name, value: .array((replicas ?? []).map { .integer(Int64($0.rawValue)) })))
-            }
+            let adding: [NodeID] = move?.adding ?? []
+            let removing: [NodeID] = move?.removing ?? []
+            var json = JSONValue.object([
+                "partition": .integer(Int64(index)), "leader": AdminOutput.json(partition.leader),
+                "leaderEpoch": AdminOutput.json(partition.leaderEpoch),
+                "replicas": AdminOutput.json(partition.replicas), "isr": AdminOutput.json(partition.isr),
+                "addingReplicas": AdminOutput.json(adding), "removingReplicas": AdminOutput.json(removing),
+            ])
             if self.zones != nil {
                 let zones = self.endangeringZones(index).map { JSONValue.string($0) }
-                members.append(.init(name: "atRiskWithZones", value: .array(zones)))
+                json = json.adding(["atRiskWithZones": .array(zones)])
             }
-            if let offsets = self.offsets[index] {
-                members.append(.init(name: "earliest", value: .integer(offsets.earliest.rawValue)))
-                members.append(.init(name: "latest", value: .integer(offsets.latest.rawValue)))
-            }
-            return .object(members)
+            guard let (earliest, latest) = self.offsets[index] else { return json }
+            return json.adding(["earliest": .integer(earliest.rawValue), "latest": .integer(latest.rawValue)])
         }
         let mirror = self.mirrors?[self.topic.name]?.name
         let readOnly = self.mirrors.map { JSONValue.boolean($0[self.topic.name] != nil) }
