@@ -35,9 +35,7 @@ struct WorkerLogin: Sendable {
 
     /// - Parameter client: that of the command. Without `--login-config`, the workers use the same listener.
     init(name: String, _ parsed: ParsedCommand, _ connection: ClusterConnection, _ client: ClientConfiguration) throws {
-        let servers: [String] = try connection.bootstrapServers().map {
-            $0.host.utf8.contains(UInt8(ascii: ":")) ? "[\($0.host)]:\($0.port)" : $0.description
-        }
+        let servers: [String] = try connection.bootstrapServers().map { "\($0.host.bracketedIfIPv6):\($0.port)" }
         self.configs["bootstrap.servers"] = servers.joined(separator: ",")
         if let file = parsed.value("--login-config") {
             try self.read(file, parsed)
