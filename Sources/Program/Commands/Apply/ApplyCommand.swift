@@ -156,9 +156,7 @@ enum ApplyCommand {
         guard isatty(STDIN_FILENO) == 1, terminal.showsResults, !parsed.has("--json") else {
             throw CommandFailure("nothing was changed; confirm the losses of the plan with --yes")
         }
-        terminal.write("What is lost cannot be restored. Continue? [y/N] ")
-        guard ["y", "yes"].contains(readLine()?.trimmed.lowercased()) else {
-            throw CommandFailure("nothing was changed")
-        }
+        terminal.write("What is lost cannot be restored. ")
+        try RetentionPrompt.ask(terminal)
     }
 }
