@@ -18,7 +18,6 @@ final class CatalogKeys: Sendable {
         /// The lookups that wait for the next round.
         var waiting: [@Sendable () -> Void] = []
         var isInRound = false
-        var unansweredCount = 0
     }
 
     private let calls: NodeCalls
@@ -49,7 +48,7 @@ final class CatalogKeys: Sendable {
     /// Fetches the keys after a start, so that they survive a rolling restart.
     func brokerServes() {
         if self.metadata.current.image.topic(named: InternalTopic.tables) != nil {
-            self.exchange(with: self.brokers) {}
+            self.exchangeKeys {}
         }
     }
 
@@ -63,7 +62,7 @@ final class CatalogKeys: Sendable {
             state.ownID = key.id
             state.keys[key.id] = key
         }
-        self.exchange(with: self.brokers) {}
+        self.exchangeKeys {}
         return key
     }
 
@@ -85,21 +84,12 @@ final class CatalogKeys: Sendable {
 
     private func beginRound() {
         self.loop.assertInEventLoop()
-        let brokers = self.brokers
         let lookups = self.state.withLock { state -> [@Sendable () -> Void] in
             state.isInRound = !state.waiting.isEmpty
-            state.unansweredCount = brokers.count
             return Swift.exchange(&state.waiting, with: [])
         }
         guard !lookups.isEmpty else { return }
-        guard !brokers.isEmpty else { return self.endRound(lookups) }
-        self.exchange(with: brokers) {
-            let isLast = self.state.withLock { state -> Bool in
-                state.unansweredCount -= 1
-                return state.unansweredCount == 0
-            }
-            if isLast { self.loop.execute { self.endRound(lookups) } }
-        }
+        self.exchangeKeys { self.loop.execute { self.endRound(lookups) } }
     }
 
     private func endRound(_ lookups: [@Sendable () -> Void]) {
@@ -107,15 +97,15 @@ final class CatalogKeys: Sendable {
         _ = self.loop.schedule(after: Self.roundPause) { self.beginRound() }
     }
 
-    private var brokers: [NodeID] { self.metadata.current.image.brokers.filter { !$0.value.isFenced }.keys.sorted() }
-
-    /// Calls `answered` once for each broker, also after a failure.
-    private func exchange(with brokers: [NodeID], answered: @escaping @Sendable () -> Void) {
+    /// Completes on any thread, when each broker that is not fenced has responded or failed.
+    private func exchangeKeys(completion: @escaping @Sendable () -> Void) {
+        let brokers: [NodeID] = self.metadata.current.image.brokers.filter { !$0.value.isFenced }.keys.sorted()
+        let responses = CollectedParts<Void>(count: brokers.count) { _ in completion() }
         let payload = self.encoded
-        for broker in brokers {
+        for (place, broker) in brokers.enumerated() {
             self.calls.call(Self.kind, payload, to: broker, timeout: .seconds(2)) { result in
                 if case .success(let response) = result { self.merge(response) }
-                answered()
+                responses.add((), at: place)
             }
         }
     }
