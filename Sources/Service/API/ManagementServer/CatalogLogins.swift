@@ -37,7 +37,7 @@ struct CatalogLogins: Sendable {
     static let filesPath = "/iceberg/s3/"
     private static let tokenPrefix = "apus-catalog."
     /// As much as the headers of a request.
-    private static let formBytesMax = 16 << 10
+    static let formBytesMax = 16 << 10
     /// Iceberg's Java client renews its token with an exchange, and then sends its password too.
     private static let grantTypes = ["client_credentials", "urn:ietf:params:oauth:grant-type:token-exchange"]
 
@@ -118,26 +118,7 @@ struct CatalogLogins: Sendable {
     // MARK: Issuing
 
     /// Exchanges a password for a token (RFC 6749, section 4.4).
-    ///
-    /// - Parameter received: the part of the body that is read already.
     func issueToken(
-        _ exchange: HTTPExchange, received: [UInt8] = [],
-        completion: @escaping @Sendable (Result<JSONValue, Refusal>) -> Void
-    ) {
-        guard max(received.count, exchange.head.contentLength ?? 0) <= Self.formBytesMax else {
-            return completion(.failure(Refusal(400, "The body must not exceed \(Self.formBytesMax) bytes.")))
-        }
-        exchange.read { result in
-            switch result {
-            case .failure(let failure): completion(.failure(Refusal(failure.status, failure.description)))
-            case .success(.some(let piece)):
-                self.issueToken(exchange, received: received + piece, completion: completion)
-            case .success(.none): self.issueToken(exchange, form: FormFields(received), completion)
-            }
-        }
-    }
-
-    private func issueToken(
         _ exchange: HTTPExchange, form: FormFields,
         _ completion: @escaping @Sendable (Result<JSONValue, Refusal>) -> Void
     ) {

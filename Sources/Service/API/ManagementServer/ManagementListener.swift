@@ -75,12 +75,7 @@ final class ManagementListener: Sendable {
         }
         if let path = SignOnCall.Path(rawValue: exchange.head.path) { return self.serveSignOn(exchange, at: path) }
         if exchange.isForCatalog { return self.serveCatalog(exchange) }
-        self.logins.authenticate(exchange) { result in
-            switch result {
-            case .failure(let refusal): self.refuse(exchange, refusal)
-            case .success(let user): self.serve(exchange, of: user)
-            }
-        }
+        self.logins.authenticate(exchange, completion: self.unlessRefused(exchange) { self.serve(exchange, of: $0) })
     }
 
     /// - Parameter scope: nil outside of `/iceberg`.
@@ -104,23 +99,19 @@ final class ManagementListener: Sendable {
         let head = exchange.head
         if head.path == CatalogLogins.tokenPath {
             guard head.method == "POST" else { return self.refuseMethod(exchange, allowing: "POST") }
-            return self.catalog.issueToken(exchange) { result in
-                switch result {
-                case .failure(let refusal): self.refuse(exchange, refusal)
-                case .success(let body): exchange.respond(200, body)
-                }
+            return self.readBody(of: exchange, bytesMax: CatalogLogins.formBytesMax, statusBeyond: 400) { body in
+                self.catalog.issueToken(
+                    exchange, form: FormFields(body), self.unlessRefused(exchange) { exchange.respond(200, $0) })
             }
         }
         guard head.method == "GET" || head.method == "HEAD" else {
             return self.refuse(
                 exchange, Refusal(403, "Tables are read-only. Produce to the topic, or change its configs."))
         }
-        self.catalog.authenticate(exchange) { result in
-            switch result {
-            case .failure(let refusal): self.refuse(exchange, refusal)
-            case .success(let reader): self.serve(exchange, of: reader.0, scope: reader.1)
-            }
+        let completion: CatalogLogins.Completion = self.unlessRefused(exchange) { reader in
+            self.serve(exchange, of: reader.0, scope: reader.1)
         }
+        self.catalog.authenticate(exchange, completion: completion)
     }
 
     private func serveSignOn(_ exchange: HTTPExchange, at path: SignOnCall.Path) {
@@ -133,10 +124,33 @@ final class ManagementListener: Sendable {
                 exchange, Refusal(404, "Single sign-on is off. It needs apus.oidc.issuer and a listener with SASL."))
         }
         if let refusal = SitePolicy.refusal(ofBodyOf: exchange.head) { return self.refuse(exchange, refusal) }
-        signOn.serve(exchange, at: path) { result in
+        let completion: SignOnRequests.Completion = self.unlessRefused(exchange) { response in
+            exchange.respond(response.0, response.1)
+        }
+        guard exchange.head.method == "POST" else { return signOn.serve(exchange, path, body: nil, completion) }
+        self.readBody(of: exchange, bytesMax: SignOnRequests.bodyBytesMax, statusBeyond: 413) { bytes in
+            let body: JSONValue = JSONValue(bytes) ?? JSONValue.null
+            signOn.serve(exchange, path, body: body, completion)
+        }
+    }
+
+    /// Reads the small body of a request that has no user yet.
+    ///
+    /// - Parameter received: the part of the body that is read already.
+    private func readBody(
+        of exchange: HTTPExchange, bytesMax: Int, statusBeyond status: Int, received: [UInt8] = [],
+        then use: @escaping @Sendable ([UInt8]) -> Void
+    ) {
+        guard max(received.count, exchange.head.contentLength ?? 0) <= bytesMax else {
+            return self.refuse(exchange, Refusal(status, "The body must not exceed \(bytesMax) bytes."))
+        }
+        exchange.read { result in
             switch result {
-            case .failure(let refusal): self.refuse(exchange, refusal)
-            case .success(let response): exchange.respond(response.0, response.1)
+            case .failure(let failure): self.refuse(exchange, Refusal(failure.status, failure.description))
+            case .success(.some(let piece)):
+                self.readBody(
+                    of: exchange, bytesMax: bytesMax, statusBeyond: status, received: received + piece, then: use)
+            case .success(.none): use(received)
             }
         }
     }
@@ -175,6 +189,18 @@ final class ManagementListener: Sendable {
     }
 
     // MARK: Refusals
+
+    /// A completion that responds with a refusal, and passes any other result to `use`.
+    private func unlessRefused<Value: Sendable>(
+        _ exchange: HTTPExchange, _ use: @escaping @Sendable (Value) -> Void
+    ) -> @Sendable (Result<Value, Refusal>) -> Void {
+        return { result in
+            switch result {
+            case .failure(let refusal): self.refuse(exchange, refusal)
+            case .success(let value): use(value)
+            }
+        }
+    }
 
     /// Returns false if the method was refused.
     private func requireRead(_ exchange: HTTPExchange) -> Bool {

@@ -33,7 +33,7 @@ final class SignOnRequests: Sendable {
     /// One address must leave room for the others.
     private static let addressCallCountMax = 32
     /// A renewal has up to 64 KiB.
-    private static let bodyBytesMax = 66 << 10
+    static let bodyBytesMax = 66 << 10
 
     init(_ settings: SignOnSettings, logins: RequestLogins, loop: EventLoop, log: Logger) {
         self.provider = IdentityProvider(settings, clock: loop.clock)
@@ -42,30 +42,9 @@ final class SignOnRequests: Sendable {
         self.log = log
     }
 
-    /// - Parameter received: the part of the body that is read already.
-    func serve(
-        _ exchange: HTTPExchange, at path: SignOnCall.Path, received: [UInt8] = [], completion: @escaping Completion
-    ) {
-        guard exchange.head.method == "POST" else { return self.begin(exchange, path, body: nil, completion) }
-        guard max(received.count, exchange.head.contentLength ?? 0) <= Self.bodyBytesMax else {
-            return completion(.failure(Refusal(413, "The body must not exceed \(Self.bodyBytesMax) bytes.")))
-        }
-        exchange.read { result in
-            switch result {
-            case .failure(let failure):
-                completion(.failure(Refusal(failure.status, failure.description)))
-            case .success(.some(let piece)):
-                self.serve(exchange, at: path, received: received + piece, completion: completion)
-            case .success(.none):
-                let body: JSONValue = JSONValue(received) ?? JSONValue.null
-                self.begin(exchange, path, body: body, completion)
-            }
-        }
-    }
-
-    private func begin(
-        _ exchange: HTTPExchange, _ path: SignOnCall.Path, body: JSONValue?, _ completion: @escaping Completion
-    ) {
+    /// - Parameter body: nil for GET.
+    func serve(_ exchange: HTTPExchange, _ path: SignOnCall.Path, body: JSONValue?, _ completion: @escaping Completion)
+    {
         let call: SignOnCall
         do throws(Refusal) {
             call = try SignOnCall.parse(path, body: body, self.provider.settings)
