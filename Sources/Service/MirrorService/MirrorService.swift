@@ -57,15 +57,12 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         self.services = CopyServices(
             localID: mirrors.localID, runtime: clients.runtime, ownClient: clients.makeClient(id: ownClientID),
             files: files, mirrors: mirrors, replication: replication)
-        mirrors.calls.serve(.mirrorReport) { [weak self] payload, reply in
-            guard let self, self.loop.execute({ reply(self.answer(payload)) }) else {
-                return reply(.failure(.stopping))
-            }
+        self.serveOnLoop(.mirrorReport) { (service: MirrorService, name: String) -> MirrorReport in
+            service.copiers[name].map { service.report(of: $0) } ?? MirrorReport()
         }
-        mirrors.calls.serve(.mirrorCommits) { [weak self] payload, reply in
-            guard let self, self.loop.execute({ reply(self.answerCommits(payload)) }) else {
-                return reply(.failure(.stopping))
-            }
+        self.serveOnLoop(.mirrorCommits) { (service: MirrorService, request: CommitRequest) -> CommitResponse in
+            let copier = service.copiers.values.first { $0.link.id == request.link }
+            return copier?.answer(request) ?? CommitResponse()
         }
         mirrors.serveLogs(of: replication.replicas)
         self.register(in: metrics)
@@ -198,21 +195,15 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         return report
     }
 
-    private func answer(_ payload: ByteSlice) -> Result<ByteSlice, NodeCallError> {
-        do {
-            return .success((self.copiers[try String(payload: payload)].map(self.report) ?? MirrorReport()).payload)
-        } catch {
-            return .failure(.unsupported)
-        }
-    }
-
-    private func answerCommits(_ payload: ByteSlice) -> Result<ByteSlice, NodeCallError> {
-        do {
-            let request = try CommitRequest(payload: payload)
-            let copier = self.copiers.values.first { $0.link.id == request.link }
-            return .success((copier?.answer(request) ?? CommitResponse()).payload)
-        } catch {
-            return .failure(.unsupported)
+    private func serveOnLoop<Question: ReportPart, Answer: ReportPart>(
+        _ kind: NodeCallKind, _ answer: @escaping @Sendable (MirrorService, Question) -> Answer
+    ) {
+        self.mirrors.calls.serve(kind) { [weak self] payload, reply in
+            let question: Question
+            do { question = try Question(payload: payload) } catch { return reply(.failure(.unsupported)) }
+            guard let self, self.loop.execute({ reply(.success(answer(self, question).payload)) }) else {
+                return reply(.failure(.stopping))
+            }
         }
     }
 
