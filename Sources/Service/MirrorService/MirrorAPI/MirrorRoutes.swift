@@ -160,10 +160,7 @@ package final class MirrorRoutes: Sendable {
         ) { r in
             r.discussion = "It needs only Describe on the topics, and waits for no other broker."
             return r.returns(MirrorShapes.readOnlyTopic.data("ReadOnlyTopics")) { call in
-                let image = call.node.image
-                let seesMirrors = call.allows(.describe, on: .cluster)
-                let names = image.readOnlyTopics.filter { call.allows(.describe, on: .topic, $0) }
-                return names.map { (name: $0, mirror: seesMirrors ? image.mirrorTopic(named: $0)?.link : nil) }
+                Mirrors.readOnlyTopics(in: call.node.image, for: call.caller)
             }
         }
     }
