@@ -229,18 +229,10 @@ struct RedriveClient: Sendable {
     private func fetch(_ partition: TopicPartition, from offset: Offset, readsCommitted: Bool) async throws
         -> FetchResponse.PartitionData
     {
-        var entry = FetchRequest.FetchPartition()
-        entry.partition = partition.partition
-        entry.fetchOffset = offset
-        entry.partitionMaxBytes = Self.fetchBytes
-        var topic = FetchRequest.FetchTopic()
-        topic.topic = partition.topic
-        topic.partitions = [entry]
-        var request = FetchRequest()
+        var request = FetchRequest(partition, from: offset, bytesMax: Int(Self.fetchBytes))
         request.minBytes = 1
         request.maxBytes = Self.fetchBytes
         request.isolationLevel = readsCommitted ? 1 : 0
-        request.topics = [topic]
         let response = try await self.ask(
             .leader(partition), request, newest: Self.newestByName, "reading \(partition)"
         ) { (response: FetchResponse) -> ErrorCode in
