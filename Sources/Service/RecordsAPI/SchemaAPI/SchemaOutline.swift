@@ -11,13 +11,7 @@ struct SchemaOutline: Sendable {
 
     /// - Parameter name: a message of Protobuf; nil for the first message.
     private init(_ document: VersionDocument, _ schema: AnySchema, message name: String?) throws(APIError) {
-        var message = MessagePath.first
-        if let name {
-            guard case .protobuf(let file) = schema, let path = file.path(ofMessage: name) else {
-                throw .invalid("is not a message of the schema", field: "message")
-            }
-            message = path
-        }
+        let message = try SchemaChoice(message: name.map { ExactText($0) }).messagePath(in: schema)
         let recordName = schema.parsed.recordName(of: message)
         self.document = document
         self.recordName = recordName
