@@ -16,10 +16,6 @@ package final class Promotion: Sendable {
         package var verifiesAll: Bool
         /// How long it waits until both sides are equal.
         package var patience: Interval
-
-        package init(topics: [String]?, verifiesAll: Bool, patience: Interval) {
-            (self.topics, self.verifiesAll, self.patience) = (topics, verifiesAll, patience)
-        }
     }
 
     package struct Progress: Sendable {

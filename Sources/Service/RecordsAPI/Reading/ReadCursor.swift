@@ -23,14 +23,11 @@ package struct ReadCursor: Hashable, Sendable {
 
     /// The cursor of this many partitions fits into the 16 KiB of a request's head.
     static let partitionsMax = 1000
+}
 
-    package init(topic: TopicID, isBackward: Bool, isWholeTopic: Bool, positions: [Position]) {
-        self.topic = topic
-        self.isBackward = isBackward
-        self.isWholeTopic = isWholeTopic
-        self.positions = positions
-    }
+// MARK: - Text
 
+extension ReadCursor {
     package static let input = Input<String>.text(1...16384).map { text throws(APIError) in
         let invalid = APIError.invalid("is not a cursor that a read has returned")
         guard let bytes = Base64.decode(url: Array(text.utf8)) else { throw invalid }
