@@ -63,9 +63,7 @@ package final class Promotion: Sendable {
     func poll() async -> Progress {
         let now = self.mirrors.now
         self.state.withLock { ($0.askedAt, $0.needsRequest) = (now, false) }
-        await self.mirrors.wait {
-            self.state.withLock { $0.progress.isOver || $0.needsRequest } || self.mirrors.now - now >= Self.requestWait
-        }
+        await self.mirrors.wait(for: Self.requestWait) { self.state.withLock { $0.progress.isOver || $0.needsRequest } }
         return self.state.withLock { $0.progress }
     }
 

@@ -116,10 +116,8 @@ extension Mirrors {
     /// Returns a warning if that takes too long.
     package func awaitStart(of link: MirrorLink) async -> [Omission] {
         guard link.start == .end else { return [] }
-        let hasStarted = await self.within(.seconds(3)) { () async -> Bool in
-            await self.wait { self.image.mirrorLink(id: link.id)?.hasStarted == true }
-        }
+        let hasStarted = await self.wait(for: .seconds(3)) { self.image.mirrorLink(id: link.id)?.hasStarted == true }
         let reason = "records that are written before 'apus mirror status' lists their topic may be left out"
-        return hasStarted == true ? [] : [Omission(.topic, "all", reason)]
+        return hasStarted ? [] : [Omission(.topic, "all", reason)]
     }
 }

@@ -84,10 +84,9 @@ extension Mirrors {
     /// Makes a round now.
     package func synchronize(_ link: MirrorLink) async throws -> RoundReport {
         // A partition that has just got its leader is compared with the source after the fetch in flight.
-        let deadline = self.now + LinkCopy.idleWaitMax + .seconds(1)
-        await self.wait {
+        await self.wait(for: LinkCopy.idleWaitMax + .seconds(1)) {
             let partitions = await self.status(of: link).topics.filter(\.mirror.isFollowing).flatMap(\.partitions)
-            return self.now >= deadline || partitions.allSatisfy { $0?.isVerified == true }
+            return partitions.allSatisfy { $0?.isVerified == true }
         }
         return try await self.withClients(of: link) { clients in
             var round = LinkRound(.whole, of: link, self, clients)

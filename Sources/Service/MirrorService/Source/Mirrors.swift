@@ -46,10 +46,10 @@ package struct Mirrors: Sendable {
         }
     }
 
-    /// Waits until `condition` holds, for `timeout` at most. Returns whether it does. A slow condition is checked less often.
+    /// Waits until `condition` holds, for `limit` at most. Returns whether it does. A slow condition is checked less often.
     @discardableResult
-    func wait(until condition: () async -> Bool) async -> Bool {
-        let deadline = self.now + Self.timeout
+    func wait(for limit: Interval = Mirrors.timeout, until condition: () async -> Bool) async -> Bool {
+        let deadline = self.now + limit
         while true {
             let began = self.now
             if await condition() { return true }
@@ -63,12 +63,11 @@ package struct Mirrors: Sendable {
         -> Value?
     {
         let outcome = Outcome<Value>()
-        let deadline = self.now + limit
         Task {
             let value = try await work()
             outcome.value.withLock { $0 = value }
         }
-        await self.wait { outcome.value.withLock { $0 != nil } || self.now >= deadline }
+        await self.wait(for: limit) { outcome.value.withLock { $0 != nil } }
         return outcome.value.withLock { $0 }
     }
 

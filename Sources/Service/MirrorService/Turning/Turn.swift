@@ -57,7 +57,7 @@ final class Turn: Sendable {
                 state.requests.append(request)
             }
         }
-        await self.mirrors.wait { self.isOver || self.mirrors.now - now >= Promotion.requestWait }
+        await self.mirrors.wait(for: Promotion.requestWait) { self.isOver }
         let state = self.state.withLock { $0 }
         var progress = state.progress
         progress.topics = state.topics.values.sorted { $0.name < $1.name }
