@@ -43,8 +43,6 @@ enum AnomalyWords {
         "G1c": "Transactions follow each other in a circle of writes and reads.",
         "unwritten-read": "A value was read that no client wrote.",
         "read-above-high-watermark": "A record was served before it was safe.",
-        "high-watermark-regression": "A client saw the high watermark go back.",
-        "lso-above-high-watermark": "A client saw a last stable offset above the high watermark.",
         "loss-after-unclean-election": "Acknowledged records were lost with an unclean election.",
     ]
 }

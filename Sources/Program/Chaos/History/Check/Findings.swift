@@ -16,7 +16,6 @@ struct Findings {
     /// The anomalies that lost records can cause.
     private static let lossClasses: Set<AnomalyClass> = [
         .inconsistentOffsets, .lostWrite, .unseen, .pollSkip, .nonmonotonicPoll, .nonmonotonicSend,
-        .highWatermarkRegression,
     ]
 
     init(_ options: CheckOptions, losses: [TopicPartition: [Range<Offset>]]) {

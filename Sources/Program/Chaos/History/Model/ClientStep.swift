@@ -32,33 +32,15 @@ package struct PolledReads: Hashable, Sendable {
         }
     }
 
-    /// The server that responded and its leader epoch.
-    package struct Server: Hashable, Sendable, Comparable {
-        package var node: NodeID
-        package var leaderEpoch: LeaderEpoch
-
-        package static func < (lhs: Server, rhs: Server) -> Bool {
-            (lhs.node, lhs.leaderEpoch) < (rhs.node, rhs.leaderEpoch)
-        }
-    }
-
     package var key: TopicPartition
     package var reads: [Read]
     /// The high watermark in the response.
     package var highWatermark: Offset?
-    package var lastStableOffset: Offset?
-    /// Nil if it is unknown. The high watermarks are then not compared with those of other responses.
-    package var server: Server?
 
-    package init(
-        key: TopicPartition, reads: [Read], highWatermark: Offset? = nil, lastStableOffset: Offset? = nil,
-        server: Server? = nil
-    ) {
+    package init(key: TopicPartition, reads: [Read], highWatermark: Offset? = nil) {
         self.key = key
         self.reads = reads
         self.highWatermark = highWatermark
-        self.lastStableOffset = lastStableOffset
-        self.server = server
     }
 }
 

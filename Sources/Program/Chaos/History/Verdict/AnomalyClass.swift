@@ -37,10 +37,6 @@ package enum AnomalyClass: String, Hashable, Sendable, CaseIterable, Comparable 
     case unwrittenRead = "unwritten-read"
     /// A value was read at or above the high watermark in the same response.
     case readAboveHighWatermark = "read-above-high-watermark"
-    /// A server returned a lower high watermark than before in the same leader epoch.
-    case highWatermarkRegression = "high-watermark-regression"
-    /// The last stable offset is above the high watermark.
-    case unstableOffset = "lso-above-high-watermark"
     /// Records were lost or overwritten in a partition with an unclean leader election.
     case lossAfterUncleanElection = "loss-after-unclean-election"
 

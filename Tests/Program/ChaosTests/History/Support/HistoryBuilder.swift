@@ -32,12 +32,11 @@ struct HistoryBuilder {
     /// Polls a partition. The result consists of pairs of offset and value.
     mutating func poll(
         _ reads: [(Offset, WrittenValue)], _ outcome: OperationOutcome = .ok, by process: ProcessID = 100,
-        of key: TopicPartition = Self.key, highWatermark: Offset? = nil, lastStableOffset: Offset? = nil,
-        server: PolledReads.Server? = nil, from began: Int64? = nil, until ended: Int64? = nil
+        of key: TopicPartition = Self.key, highWatermark: Offset? = nil,
+        from began: Int64? = nil, until ended: Int64? = nil
     ) {
         let polled = PolledReads(
-            key: key, reads: reads.map { PolledReads.Read(offset: $0.0, value: $0.1) }, highWatermark: highWatermark,
-            lastStableOffset: lastStableOffset, server: server)
+            key: key, reads: reads.map { PolledReads.Read(offset: $0.0, value: $0.1) }, highWatermark: highWatermark)
         self.add(process, .steps([.poll(polled)]), outcome, from: began, to: ended)
     }
 
