@@ -29,7 +29,6 @@ enum AnomalyWords {
         "inconsistent-offsets": "Two values were seen at one offset of a partition.",
         "duplicate": "One value stands at two offsets.",
         "G1a": "A value was read whose writer was told that it was not stored.",
-        "precommitted-read": "A transaction read what it had written itself before it committed.",
         "lost-write": "An acknowledged record is missing though later ones were read.",
         "unseen": "An acknowledged record was never read.",
         "poll-skip": "A consumer went from one poll to the next past records it was owed.",

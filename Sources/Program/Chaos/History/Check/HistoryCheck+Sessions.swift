@@ -16,8 +16,7 @@ private struct Session {
 
 // Checks the order of reads and writes of each process, between operations and within them.
 extension HistoryCheck {
-    /// Finds poll-skip, nonmonotonic-poll, nonmonotonic-send, their variants within an operation, and
-    /// precommitted-read.
+    /// Finds poll-skip, nonmonotonic-poll, nonmonotonic-send, and their variants within an operation.
     mutating func checkSessions() {
         var sessions: [ProcessID: Session] = [:]
         for place in self.index.order {
@@ -56,7 +55,6 @@ extension HistoryCheck {
                 self.checkSend(sent, at: place, of: operation, last: &sends[place], in: &session)
             }
         }
-        self.checkPrecommittedReads(steps, of: operation)
     }
 
     private mutating func checkReads(
@@ -118,21 +116,5 @@ extension HistoryCheck {
                 values: [old.value, new.value],
                 operations: isWithin
                     ? [OperationID(new.operation)] : [OperationID(old.operation), OperationID(new.operation)]))
-    }
-
-    private mutating func checkPrecommittedReads(_ steps: [ClientStep], of operation: Int32) {
-        let hasPolls = steps.contains { if case .poll = $0 { true } else { false } }
-        guard steps.count > 1, hasPolls else { return }
-        var sent: Set<SentValue> = []
-        for case .send(let value) in steps { sent.insert(SentValue(key: value.key, value: value.value)) }
-        guard !sent.isEmpty else { return }
-        for case .poll(let polled) in steps {
-            for read in polled.reads where sent.contains(SentValue(key: polled.key, value: read.value)) {
-                self.findings.add(
-                    Anomaly(
-                        kind: .precommittedRead, key: polled.key, offsets: [read.offset], values: [read.value],
-                        operations: [OperationID(operation)]))
-            }
-        }
     }
 }

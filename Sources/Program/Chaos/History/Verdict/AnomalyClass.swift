@@ -8,8 +8,6 @@ package enum AnomalyClass: String, Hashable, Sendable, CaseIterable, Comparable 
     case duplicate
     /// A value was read although its write had failed.
     case abortedRead = "G1a"
-    /// A transaction read its own uncommitted value.
-    case precommittedRead = "precommitted-read"
     /// An acknowledged value was never read, although a reader passed its position.
     case lostWrite = "lost-write"
     /// An acknowledged value was not read until the end of the test.

@@ -124,27 +124,6 @@ struct ValueAnomalyTests {
             ])
     }
 
-    @Test("A transaction that reads its own value is a precommitted-read")
-    func precommittedRead() {
-        let builder = history {
-            $0.transaction(by: 1, sends: [(HistoryBuilder.key, 1, 0)], polls: [(HistoryBuilder.key, 0, 1)])
-        }
-        #expect(
-            builder.found() == [
-                Anomaly(kind: .precommittedRead, key: self.key, offsets: [0], values: [1], operations: [0])
-            ])
-    }
-
-    @Test("A transaction may read the same value from another partition")
-    func notPrecommitted() {
-        let builder = history {
-            $0.send(1, at: 0, to: HistoryBuilder.other)
-            $0.transaction(by: 1, sends: [(HistoryBuilder.key, 1, 0)], polls: [(HistoryBuilder.other, 0, 1)])
-            $0.poll([(0, 1)])
-        }
-        #expect(builder.found().isEmpty)
-    }
-
     @Test("An acknowledged value that readers skipped is a lost-write")
     func lostWrite() {
         let builder = history {
