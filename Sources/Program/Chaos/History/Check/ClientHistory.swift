@@ -19,12 +19,6 @@ package struct ClientHistory: Hashable, Sendable {
         return OperationID(Int64(self.operations.count - 1))
     }
 
-    /// Appends all operations of another history, for clients on separate threads.
-    package mutating func append(contentsOf other: ClientHistory) {
-        self.operations.append(contentsOf: other.operations)
-        self.losses.merge(other.losses, uniquingKeysWith: +)
-    }
-
     /// A replica that lacked these offsets became leader of the partition.
     package mutating func noteLoss(of offsets: Range<Offset>, in key: TopicPartition) {
         self.losses[key, default: []].append(offsets)

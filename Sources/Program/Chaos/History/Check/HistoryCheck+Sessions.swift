@@ -28,10 +28,6 @@ extension HistoryCheck {
             case .assign(let keys):
                 let kept = Set(keys.compactMap { self.index.place(of: $0) })
                 session.reads = session.reads.filter { kept.contains($0.key) }
-            case .subscribe(let topics):
-                session.reads = session.reads.filter {
-                    topics.contains(self.index.partitions[$0.key].key.topic)
-                }
             case .seek(let keys):
                 for key in keys {
                     if let place = self.index.place(of: key) { session.reads[place] = nil }

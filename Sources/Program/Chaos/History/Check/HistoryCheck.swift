@@ -38,15 +38,8 @@ struct HistoryCheck {
     func outcome(_ operation: Int32) -> OperationOutcome { self.index.operations[Int(operation)].outcome }
 
     private func count(into verdict: inout HistoryVerdict) {
-        verdict.operationCount = self.index.operations.count
         for partition in self.index.partitions {
-            for send in partition.sends {
-                switch self.outcome(send.operation) {
-                case .ok: verdict.sentOK += 1
-                case .info: verdict.sentInfo += 1
-                case .fail: verdict.sentFail += 1
-                }
-            }
+            for send in partition.sends where self.outcome(send.operation) == .ok { verdict.sentOK += 1 }
             for read in partition.reads where self.outcome(read.operation) == .ok { verdict.readOK += 1 }
         }
     }

@@ -7,13 +7,12 @@ extension HistoryCheck {
     mutating func checkCycles() {
         let graph = self.dependencies()
         if graph.adjacency(Self.largest).isAcyclic { return }
-        let reads: Dependency = self.options.usesWriteEdges ? [.read, .write] : [.read]
         self.search(graph, [.write], through: .write, .writeCycle)
         self.search(graph, [.write, .process], through: .process, .writeCycleProcess)
         self.search(graph, [.write, .realtime], through: .realtime, .writeCycleRealtime)
-        self.search(graph, reads, through: .read, .readCycle)
-        self.search(graph, reads.union(.process), through: .process, .readCycleProcess)
-        self.search(graph, reads.union(.realtime), through: .realtime, .readCycleRealtime)
+        self.search(graph, [.read], through: .read, .readCycle)
+        self.search(graph, [.read, .process], through: .process, .readCycleProcess)
+        self.search(graph, [.read, .realtime], through: .realtime, .readCycleRealtime)
     }
 
     /// Adds an anomaly for every component of the graph of `kinds` that has a cycle with an edge of type `needed`.

@@ -8,20 +8,6 @@ package enum OperationOutcome: UInt8, Hashable, Sendable {
     case info
     /// The operation was not executed and never will be.
     case fail
-
-    /// The result of a write with this error code. It is `fail` only if nothing can have been stored.
-    ///
-    /// NOT_LEADER_OR_FOLLOWER, a lost connection, a timeout and UNKNOWN_SERVER_ERROR are `info` (KAFKA-13574).
-    package init(ofSend code: ErrorCode) {
-        switch code {
-        case .noError: self = .ok
-        case .producerFenced, .outOfOrderSequenceNumber, .invalidProducerEpoch, .invalidTopicException,
-            .unknownTopicOrPartition, .topicAuthorizationFailed, .groupAuthorizationFailed,
-            .clusterAuthorizationFailed, .transactionalIDAuthorizationFailed:
-            self = .fail
-        default: self = .info
-        }
-    }
 }
 
 /// The type of an operation.
@@ -31,8 +17,6 @@ package enum ClientAction: Hashable, Sendable {
     case steps([ClientStep])
     /// The client assigns itself these partitions. It keeps its positions in partitions that were already assigned.
     case assign([TopicPartition])
-    /// The client subscribes to these topics, and its group assigns the partitions.
-    case subscribe([String])
     /// The client changes its positions in these partitions.
     case seek([TopicPartition])
 }

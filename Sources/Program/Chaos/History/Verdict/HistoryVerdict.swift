@@ -15,20 +15,12 @@ package struct HistoryVerdict: Hashable, Sendable {
     /// The allowed anomalies, sorted likewise.
     package internal(set) var allowed: [Anomaly] = []
     package internal(set) var counts: [Count] = []
-    package internal(set) var operationCount = 0
-    /// The number of sent values by result.
+    /// The number of acknowledged values.
     package internal(set) var sentOK = 0
-    package internal(set) var sentInfo = 0
-    package internal(set) var sentFail = 0
     /// The number of values in successful polls, including repeated ones.
     package internal(set) var readOK = 0
 
     package var isValid: Bool { self.anomalies.isEmpty }
-
-    /// The number of anomalies of a class, including allowed ones.
-    package func count(of kind: AnomalyClass) -> Int {
-        self.counts.reduce(0) { $0 + ($1.kind == kind ? $1.count : 0) }
-    }
 }
 
 // The errors in the four figures of a report. Allowed anomalies do not count.
@@ -84,9 +76,6 @@ package struct CheckOptions: Hashable, Sendable {
     package var allowed = AnomalyClass.allowedByDefault
     /// Additional allowed classes for some partitions, for example those of writers without idempotence.
     package var allowedByKey: [TopicPartition: Set<AnomalyClass>] = [:]
-    /// Whether the order of writes counts as a dependency. It must not if writes interleave, because G1c would be
-    /// meaningless.
-    package var usesWriteEdges = false
     /// Whether all partitions were read completely at the end of the test. Otherwise, unread values are not errors.
     package var hasFinalReads = true
     /// The process that read all partitions completely at the end of the test. Acknowledged values that it did not read

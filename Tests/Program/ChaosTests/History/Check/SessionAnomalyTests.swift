@@ -62,9 +62,6 @@ struct SessionAnomalyTests {
             $0.add(1, .assign([HistoryBuilder.other]))
             $0.add(1, .assign([HistoryBuilder.key]))
             $0.poll([(0, 0)], by: 1)
-            $0.add(1, .subscribe(["elsewhere"]))
-            $0.add(1, .subscribe(["log"]))
-            $0.poll([(0, 0)], by: 1)
         }
         #expect(builder.found().isEmpty)
     }
@@ -75,10 +72,8 @@ struct SessionAnomalyTests {
             $0.poll([(4, 2)], by: 1)
             $0.add(1, .assign([HistoryBuilder.key, HistoryBuilder.other]))
             $0.poll([(0, 0)], by: 1)
-            $0.add(1, .subscribe(["log"]))
-            $0.poll([(0, 0)], by: 1)
         }
-        #expect(builder.found().map(\.kind) == [.nonmonotonicPoll, .nonmonotonicPoll])
+        #expect(builder.found().map(\.kind) == [.nonmonotonicPoll])
     }
 
     @Test("After a poll with unknown result the position is unknown")

@@ -16,7 +16,7 @@ struct ValueAnomalyTests {
         }
         let verdict = builder.history.check()
         #expect(verdict.isValid && verdict.allowed.isEmpty && verdict.counts.isEmpty)
-        #expect(verdict.sentOK == 5 && verdict.readOK == 5 && verdict.operationCount == 7)
+        #expect(verdict.sentOK == 5 && verdict.readOK == 5)
     }
 
     @Test("Two values read at one offset are inconsistent-offsets")

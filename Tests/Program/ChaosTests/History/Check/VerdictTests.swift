@@ -46,16 +46,6 @@ struct VerdictTests {
         #expect(verdict.allowed.map(\.key) == [self.key])
     }
 
-    @Test("Separately recorded histories are checked together")
-    func appendedHistories() {
-        let writers = history { $0.send(1, at: 0) }
-        let readers = history { $0.poll([(0, 1)], from: 50, until: 60) }
-        var all = writers.history
-        all.append(contentsOf: readers.history)
-        #expect(all.check().isValid)
-        #expect(all[1] == readers.history[0])
-    }
-
     @Test("A loss in the middle of a long history is the only reported anomaly")
     func longHistory() {
         let count: Int64 = 30_000

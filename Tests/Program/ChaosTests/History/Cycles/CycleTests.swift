@@ -104,7 +104,7 @@ struct CycleTests {
         #expect(builder.found().isEmpty)
     }
 
-    @Test("A cycle of a write and a read is found only with write edges")
+    @Test("A cycle of a write and a read is allowed, because writes may interleave")
     func writeEdges() {
         let builder = history {
             $0.transaction(
@@ -113,9 +113,6 @@ struct CycleTests {
             $0.poll([(0, 1), (1, 2)], from: 100, until: 110)
         }
         #expect(builder.found().isEmpty)
-        var options = CheckOptions()
-        options.usesWriteEdges = true
-        #expect(builder.found(options) == [Anomaly(kind: .readCycle, key: nil, operations: [0, 1])])
     }
 
     @Test("A process that reads the effects of its own later operation is a process cycle")

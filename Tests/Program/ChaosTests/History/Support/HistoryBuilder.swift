@@ -75,3 +75,10 @@ func history(_ body: (inout HistoryBuilder) -> Void) -> HistoryBuilder {
     body(&builder)
     return builder
 }
+
+extension HistoryVerdict {
+    /// The number of anomalies of a class, including allowed ones.
+    func count(of kind: AnomalyClass) -> Int {
+        self.counts.reduce(0) { $0 + ($1.kind == kind ? $1.count : 0) }
+    }
+}
