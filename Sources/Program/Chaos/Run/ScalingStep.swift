@@ -2,7 +2,6 @@ import Administration
 import Client
 import Controller
 import Core
-import Synchronization
 
 /// Adds brokers to the cluster of a run, or removes them, as an operator would. On the run's thread; the requests run
 /// in tasks and are repeated until they succeed, because nodes fail meanwhile.
@@ -18,34 +17,12 @@ final class ScalingStep {
         case filling, draining, stopping, unregistering
     }
 
-    private final class Attempts: Sendable {
-        let isDone = Atomic(false)
-        let problem = Mutex("it has not ended")
-
-        func run(_ body: @Sendable (Admin) async throws(ClientError) -> Bool, _ admin: Admin) async {
-            while !Task.isCancelled {
-                do {
-                    if try await body(admin) { return self.isDone.store(true, ordering: .releasing) }
-                } catch {
-                    self.problem.withLock { $0 = error.message }
-                }
-                do {
-                    try await Task.sleep(for: ScalingStep.pause)
-                } catch {
-                    return
-                }
-            }
-        }
-    }
-
     private let run: RunningCluster
     private let admin: Admin
     private let nodes: [Int]
+    private let brokers: Set<NodeID>
     private var phase: Phase
-    private var attempts = Attempts()
-    private var task: Task<Void, Never>?
-
-    private static let pause = Duration.milliseconds(200)
+    private var attempt: RepeatedAttempt
 
     /// Starts the nodes if they join, and decommissions them otherwise.
     init(_ nodes: [Int], joins: Bool, run: RunningCluster, admin: Admin) throws(ChaosError) {
@@ -53,9 +30,10 @@ final class ScalingStep {
         self.admin = admin
         self.nodes = nodes
         self.phase = joins ? .filling : .draining
-        let brokers = self.brokers
+        let brokers = Set(nodes.map { NodeID(Int32($0)) })
+        self.brokers = brokers
         guard joins else {
-            self.attempt { admin throws(ClientError) in
+            self.attempt = RepeatedAttempt(admin) { admin in
                 let retirement = BrokerRetirement(admin)
                 return try await retirement.waitUntilEmpty(retirement.decommission(brokers)) { _ in }.isDone
             }
@@ -63,7 +41,7 @@ final class ScalingStep {
         }
         run.processes.absent.subtract(nodes)
         for node in nodes { try run.processes.start(node) }
-        self.attempt { admin throws(ClientError) in
+        self.attempt = RepeatedAttempt(admin) { admin in
             let status = BalancerStatus(try await ScalingSample.take(admin))
             let plan = status.sample.plan()
             // Elections remain if a broker is killed after the last move.
@@ -72,18 +50,12 @@ final class ScalingStep {
         }
     }
 
-    deinit {
-        self.task?.cancel()
-    }
-
-    private var brokers: Set<NodeID> { Set(self.nodes.map { NodeID(Int32($0)) }) }
-
     /// The last error, for a step that does not end.
-    var problem: String { self.attempts.problem.withLock { $0 } }
+    var problem: String { self.attempt.problem }
 
     /// Returns whether the step is done.
     func advance() -> Bool {
-        guard self.attempts.isDone.load(ordering: .acquiring) else { return false }
+        guard self.attempt.isDone else { return false }
         switch self.phase {
         case .filling, .unregistering:
             return true
@@ -96,7 +68,7 @@ final class ScalingStep {
             for node in self.nodes { self.run.proxy.nodeEnded(node) }
             self.phase = .unregistering
             let brokers = self.brokers
-            self.attempt { admin throws(ClientError) in
+            self.attempt = RepeatedAttempt(self.admin) { admin in
                 let registered = try await admin.describeCluster(includesFenced: true).brokers.map(\.node)
                 for broker in registered where brokers.contains(broker) {
                     try await BrokerRetirement(admin).unregister(broker)
@@ -105,12 +77,5 @@ final class ScalingStep {
             }
         }
         return false
-    }
-
-    /// Repeats `body` until it returns true.
-    private func attempt(_ body: @escaping @Sendable (Admin) async throws(ClientError) -> Bool) {
-        let (admin, attempts) = (self.admin, Attempts())
-        self.attempts = attempts
-        self.task = Task.detached { await attempts.run(body, admin) }
     }
 }

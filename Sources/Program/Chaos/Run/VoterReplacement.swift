@@ -2,7 +2,6 @@ import Administration
 import Client
 import Core
 import Messages
-import Synchronization
 import System
 
 /// A voter loses its disk, and an operator replaces it. On the run's thread; the requests run in tasks and are repeated
@@ -13,27 +12,19 @@ import System
 /// | upgrading | swapping | `kraft.version` is 1; the node is killed, emptied, formatted and started |
 /// | swapping | done | its old directory is removed from the voters, and its new one is added |
 final class VoterReplacement {
-    private final class Attempts: Sendable {
-        let isDone = Atomic(false)
-        let problem = Mutex("the leader does not answer")
-    }
-
     private let run: RunningCluster
     private let admin: Admin
     private let node: Int
     private var isSwapping = false
-    private var attempts = Attempts()
-    private var task: Task<Void, Never>?
+    private var attempt: RepeatedAttempt
 
     private let deadline = MonotonicClock.now() + .seconds(120)
-
-    private static let pause = Duration.milliseconds(100)
 
     init(of node: Int, run: RunningCluster, admin: Admin) {
         self.run = run
         self.admin = admin
         self.node = node
-        self.attempt { admin in
+        self.attempt = RepeatedAttempt(admin) { admin in
             var update = UpdateFeaturesRequest.FeatureUpdateKey()
             (update.feature, update.maxVersionLevel) = ("kraft.version", 1)
             var request = UpdateFeaturesRequest()
@@ -45,16 +36,12 @@ final class VoterReplacement {
         }
     }
 
-    deinit {
-        self.task?.cancel()
-    }
-
     /// Returns whether the replacement is done. Throws if it takes more than two minutes.
     func advance() throws(ChaosError) -> Bool {
         guard MonotonicClock.now() < self.deadline else {
-            throw ChaosError(.cluster, "cannot replace voter \(self.node): \(self.attempts.problem.withLock { $0 })")
+            throw ChaosError(.cluster, "cannot replace voter \(self.node): \(self.attempt.problem)")
         }
-        guard self.attempts.isDone.load(ordering: .acquiring) else { return false }
+        guard self.attempt.isDone else { return false }
         guard !self.isSwapping else { return true }
         self.isSwapping = true
         self.run.kill(self.node)
@@ -65,7 +52,7 @@ final class VoterReplacement {
             name: "CONTROLLER", host: self.run.processes.addresses.proxiedHost(of: self.node),
             port: UInt16(LoopbackAddresses.controllerPort))
         let new = DescribedQuorum.Replica(id: NodeID(Int32(self.node)), directoryID: directoryID, endpoints: [endpoint])
-        self.attempt { admin in
+        self.attempt = RepeatedAttempt(self.admin) { admin in
             for old in try await admin.describeQuorum().voters where old.id == new.id && old.directoryID != directoryID
             {
                 try await admin.removeVoter(old)
@@ -74,21 +61,5 @@ final class VoterReplacement {
             return true
         }
         return false
-    }
-
-    /// Repeats `body` until it returns true.
-    private func attempt(_ body: @escaping @Sendable (Admin) async throws -> Bool) {
-        let (admin, attempts) = (self.admin, Attempts())
-        self.attempts = attempts
-        self.task = Task.detached {
-            while !Task.isCancelled {
-                do {
-                    try await Task.sleep(for: VoterReplacement.pause)
-                    if try await body(admin) { return attempts.isDone.store(true, ordering: .releasing) }
-                } catch {
-                    attempts.problem.withLock { $0 = "\(error)" }
-                }
-            }
-        }
     }
 }
