@@ -60,48 +60,37 @@ final class ClusterSampler: @unchecked Sendable {
         }
     }
 
-    private func askMetadata() {
+    /// Sends a request again and again until `stop`, and passes each response to `take`.
+    private func poll<Message: KafkaRequest>(_ request: Message, _ take: @escaping (Message.Response) -> Void) {
         guard !self.isStopped else { return }
-        let request = MetadataRequest(describing: Set(self.record.partitions.map(\.topic)).sorted())
-        self.cluster.ask(request, of: .anyBroker, deadline: self.loop.now + .seconds(2)) { [weak self] result in
-            guard let self else { return }
-            if case .success(let response) = result { self.take(response) }
-            _ = self.loop.schedule(after: Self.interval) { [weak self] in self?.askMetadata() }
+        self.cluster.ask(request, of: .anyBroker, deadline: self.loop.now + .seconds(2)) { result in
+            if case .success(let response) = result { take(response) }
+            _ = self.loop.schedule(after: Self.interval) { self.poll(request, take) }
         }
     }
 
+    private func askMetadata() {
+        self.poll(MetadataRequest(describing: Set(self.record.partitions.map(\.topic)).sorted())) { self.take($0) }
+    }
+
     private func askQuorum() {
-        guard !self.isStopped else { return }
-        var partition = DescribeQuorumRequest.PartitionData()
-        partition.partitionIndex = 0
         var topic = DescribeQuorumRequest.TopicData()
         topic.topicName = Self.quorumTopic
-        topic.partitions = [partition]
+        topic.partitions = [DescribeQuorumRequest.PartitionData()]
         var request = DescribeQuorumRequest()
         request.topics = [topic]
-        self.cluster.ask(request, of: .anyBroker, deadline: self.loop.now + .seconds(2)) { [weak self] result in
-            guard let self else { return }
-            if case .success(let response) = result,
-                let answer = response.topics.first?.partitions.first, answer.errorCode == .noError,
+        self.poll(request) { response in
+            guard let answer = response.topics.first?.partitions.first, answer.errorCode == .noError,
                 answer.leaderId >= 0
-            {
-                self.controller = (Int(answer.leaderId.rawValue), self.loop.now)
-            }
-            _ = self.loop.schedule(after: Self.interval) { [weak self] in self?.askQuorum() }
+            else { return }
+            self.controller = (Int(answer.leaderId.rawValue), self.loop.now)
         }
     }
 
     private func askCoordinator() {
-        guard !self.isStopped else { return }
-        var request = FindCoordinatorRequest()
-        request.coordinatorKeys = [WorkloadMember.group]
-        self.cluster.ask(request, of: .anyBroker, deadline: self.loop.now + .seconds(2)) { [weak self] result in
-            guard let self else { return }
-            if case .success(let response) = result, let found = response.coordinators.first {
-                let node = found.errorCode == .noError ? Int(found.nodeId.rawValue) : nil
-                self.record.change { $0.groupCoordinator = node }
-            }
-            _ = self.loop.schedule(after: Self.interval) { [weak self] in self?.askCoordinator() }
+        self.poll(FindCoordinatorRequest(group: WorkloadMember.group)) { response in
+            let node = response.only.errorCode == .noError ? Int(response.only.nodeId.rawValue) : nil
+            self.record.change { $0.groupCoordinator = node }
         }
     }
 
