@@ -75,9 +75,7 @@ final class ClusterProcesses {
             formatting.append((node.id, try self.run(node.id, arguments, log: "format.log", isServer: false)))
         }
         for (node, process) in formatting {
-            var status: Int32 = 0
-            waitpid(process.pid, &status, 0)
-            guard status == 0 else {
+            guard process.waitForExit() == 0 else {
                 let output = FileManager.default.contents(atPath: "\(self.folder)/\(node)/format.log") ?? Data()
                 throw ChaosError(
                     .cluster, "formatting node \(node) failed: \(String(decoding: output, as: UTF8.self))")

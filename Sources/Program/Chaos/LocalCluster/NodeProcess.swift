@@ -32,20 +32,11 @@ package struct NodeProcess: Equatable, Sendable {
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }
         posix_spawnattr_setflags(&attributes, Self.newSession)
-
-        let (words, variables) = Self.cStrings([program] + arguments, environment: environment)
-        defer {
-            for word in words + variables { free(word) }
+        return try Self.spawn(program, arguments, logFile: logFile, environment: environment) { words, variables in
+            var pid: pid_t = 0
+            let result = posix_spawn(&pid, program, &actions, &attributes, words, variables)
+            return result == 0 ? pid : -result
         }
-        var pid: pid_t = 0
-        let result = posix_spawn(&pid, program, &actions, &attributes, words, variables)
-        guard result == 0 else {
-            throw LocalClusterError(.spawn, "cannot start \(program): \(String(cString: strerror(result)))")
-        }
-        guard let usage = ProcessUsage.read(pid: pid) else {
-            throw LocalClusterError(.spawn, "\(program) exited immediately; see \(logFile)")
-        }
-        return NodeProcess(pid: pid, startTicks: usage.startTicks)
     }
 
     /// Starts a process that is killed when the calling thread ends, even if this process is killed.
@@ -54,11 +45,24 @@ package struct NodeProcess: Equatable, Sendable {
     package static func startBound(
         program: String, arguments: [String], logFile: String, environment: [String: String] = [:]
     ) throws(LocalClusterError) -> NodeProcess {
-        let (words, variables) = Self.cStrings([program] + arguments, environment: environment)
+        try Self.spawn(program, arguments, logFile: logFile, environment: environment) { words, variables in
+            apus_spawn_bound(program, words, variables, logFile)
+        }
+    }
+
+    /// - Parameter call: gets the arguments and the environment, each ending with nil. Returns the pid, or -errno.
+    private static func spawn(
+        _ program: String, _ arguments: [String], logFile: String, environment: [String: String],
+        call: ([UnsafeMutablePointer<CChar>?], [UnsafeMutablePointer<CChar>?]) -> Int32
+    ) throws(LocalClusterError) -> NodeProcess {
+        let merged = ProcessInfo.processInfo.environment.merging(environment) { $1 }
+        let words: [UnsafeMutablePointer<CChar>?] = ([program] + arguments).map { strdup($0) }
+        let settings: [String] = merged.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+        let variables: [UnsafeMutablePointer<CChar>?] = settings.map { strdup($0) }
         defer {
             for word in words + variables { free(word) }
         }
-        let pid = apus_spawn_bound(program, words, variables, logFile)
+        let pid = call(words + [nil], variables + [nil])
         guard pid > 0 else {
             throw LocalClusterError(.spawn, "cannot start \(program): \(String(cString: strerror(-pid)))")
         }
@@ -66,18 +70,6 @@ package struct NodeProcess: Equatable, Sendable {
             throw LocalClusterError(.spawn, "\(program) exited immediately; see \(logFile)")
         }
         return NodeProcess(pid: pid, startTicks: usage.startTicks)
-    }
-
-    /// The arguments and the whole environment of a new process. Each list ends with nil. The caller frees the strings.
-    private static func cStrings(
-        _ arguments: [String], environment: [String: String]
-    ) -> (words: [UnsafeMutablePointer<CChar>?], variables: [UnsafeMutablePointer<CChar>?]) {
-        let merged = ProcessInfo.processInfo.environment.merging(environment) { $1 }
-        var words = arguments.map { strdup($0) }
-        var variables = merged.sorted { $0.key < $1.key }.map { strdup("\($0.key)=\($0.value)") }
-        words.append(nil)
-        variables.append(nil)
-        return (words, variables)
     }
 
     /// The resource usage from `/proc`, or nil after the process has ended.
