@@ -61,7 +61,12 @@ package struct ScenarioRun {
         try self.startCluster(cluster, clients, drill)
         let findings = self.expectedFindings.map(clients.watchFindings)
         defer { findings?.stop() }
-        if let findings { try self.awaitInspection(findings, cluster) }
+        if let findings {
+            // A cluster that has never had an inspection reports nothing.
+            try self.awaitStart(of: cluster, failure: "the cluster has not inspected itself") {
+                findings.record.hasInspected
+            }
+        }
         try self.work(cluster, clients, findings, drill, &result)
         return result
     }
@@ -112,41 +117,27 @@ package struct ScenarioRun {
     ) throws(ChaosError) {
         self.progress("starting the cluster")
         for node in cluster.nodes { try cluster.processes.start(node) }
-        let limit = self.program.startSecondsMax
         let brokers = self.scenario.cluster.brokers.map(\.id)
         clients.sampler.start()
-        let isUp = try self.interruption.wait(seconds: limit) { () throws(ChaosError) in
-            try self.checkAlive(cluster)
-            return clients.record.change { $0.view }?.brokers == brokers
-        }
-        guard isUp else {
-            throw ChaosError(.cluster, "not all brokers were up within \(Int(limit)) s; see \(self.folder)")
-        }
+        try self.awaitStart(of: cluster, failure: "not all brokers were up") { cluster.view?.brokers == brokers }
         try clients.createTopics(self.interruption)
-        let isReady = try self.interruption.wait(seconds: limit) { () throws(ChaosError) in
-            try self.checkAlive(cluster)
-            return clients.record.change { $0.view }.map { $0.isInSync() && !$0.leaders.contains(-1) } ?? false
+        try self.awaitStart(of: cluster, failure: "the topics have no leaders") {
+            cluster.view.map { $0.isInSync() && !$0.leaders.contains(-1) } ?? false
         }
-        guard isReady else { throw ChaosError(.cluster, "the topics have no leaders within \(Int(limit)) s") }
         try drill?.prepare()
         clients.prepare()
-        let hasJoined = try self.interruption.wait(seconds: limit) { () throws(ChaosError) in clients.isGroupStable }
-        guard hasJoined else { throw ChaosError(.client, "the consumer group has no members within \(Int(limit)) s") }
-        let hasSchemas = try self.interruption.wait(seconds: limit) { () throws(ChaosError) in clients.hasSchemas }
-        guard hasSchemas else { throw ChaosError(.client, "no schema was registered within \(Int(limit)) s") }
+        try self.awaitStart(of: cluster, failure: "the consumer group has no members") { clients.isGroupStable }
+        try self.awaitStart(of: cluster, failure: "no schema was registered") { clients.hasSchemas }
     }
 
-    /// Waits for the first inspection, because a cluster that has never had one reports nothing.
-    private func awaitInspection(_ findings: FindingsWatch, _ cluster: RunningCluster) throws(ChaosError) {
+    /// Waits for a step of the start. Throws if it takes too long, or if a node ends meanwhile.
+    private func awaitStart(of cluster: RunningCluster, failure: String, until isDone: () -> Bool) throws(ChaosError) {
         let limit = self.program.startSecondsMax
-        let hasInspected = try self.interruption.wait(seconds: limit) { () throws(ChaosError) in
+        let isInTime = try self.interruption.wait(seconds: limit) { () throws(ChaosError) in
             try self.checkAlive(cluster)
-            return findings.record.hasInspected
+            return isDone()
         }
-        guard hasInspected else {
-            throw ChaosError(
-                .cluster, "the cluster has not inspected itself within \(Int(limit)) s; see \(self.folder)")
-        }
+        guard isInTime else { throw ChaosError(.cluster, "\(failure) within \(Int(limit)) s; see \(self.folder)") }
     }
 
     private func checkAlive(_ cluster: RunningCluster) throws(ChaosError) {

@@ -1,6 +1,5 @@
 package import Client
 package import Core
-import Glibc
 import System
 
 /// The clients of a scenario on one topic of a cluster that the caller runs: a producer of a fixed number of records,
@@ -160,11 +159,7 @@ package final class TopicWorkload {
     }
 
     private func wait(for what: String, until isDone: () -> Bool) throws(ClientError) {
-        let deadline = ContinuousClock.now + .seconds(Self.patience)
-        while !isDone() {
-            guard ContinuousClock.now < deadline else { throw self.timeout(of: what) }
-            usleep(20_000)
-        }
+        guard pollUntil(seconds: Double(Self.patience), isDone) else { throw self.timeout(of: what) }
     }
 
     private func timeout(of what: String) -> ClientError {

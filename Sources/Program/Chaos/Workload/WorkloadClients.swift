@@ -110,20 +110,19 @@ final class WorkloadClients {
         let source = self.source.map { ClusterClient($0.administration, runtime: self.runtime) }
         defer { source?.close() }
         let setup = WorkloadSetup(scenario: self.scenario, admin: Admin(cluster), source: source.map { Admin($0) })
-        let done = Countdown(1)
-        let failure = SharedFailure()
+        let outcome = OneShot<ClientError?>()
         Task.detached {
             do throws(ClientError) {
                 try await setup.run()
+                outcome.give(nil)
             } catch {
-                failure.set(error)
+                outcome.give(error)
             }
-            done.one()
         }
-        guard try interruption.wait(seconds: 60, until: { done.isDone }) else {
+        guard try interruption.wait(seconds: 60, until: { outcome.wait(seconds: 0) != nil }) else {
             throw ChaosError(.client, "the topics could not be created within 60 s")
         }
-        if let error = failure.error { throw ChaosError(.client, error.message) }
+        if let error = outcome.wait() { throw ChaosError(.client, error.message) }
     }
 
     func watchFindings(expecting checks: [String]) -> FindingsWatch {
@@ -309,13 +308,4 @@ final class WorkloadClients {
         self.sampler.stop()
         self.runtime.stop()
     }
-}
-
-/// An error that another thread met.
-private final class SharedFailure: Sendable {
-    private let slot = Mutex<ClientError?>(nil)
-
-    func set(_ error: ClientError) { self.slot.withLock { $0 = error } }
-
-    var error: ClientError? { self.slot.withLock { $0 } }
 }

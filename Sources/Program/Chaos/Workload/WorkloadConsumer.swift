@@ -40,11 +40,10 @@ final class WorkloadConsumer: ConsumerHandler, @unchecked Sendable {
     }
 
     /// - Parameter whenDone: called once on the loop, when the final reading has finished or failed.
-    func start(zone: String? = nil, whenDone: (@Sendable (ClientError?) -> Void)? = nil) {
+    func start(whenDone: (@Sendable (ClientError?) -> Void)? = nil) {
         self.loop.execute {
             self.whenDone = whenDone
             var configuration = ConsumerConfiguration()
-            configuration.rack = zone ?? ""
             configuration.readsCommitted = !self.record.sources.isEmpty
             let consumer = Consumer(configuration, cluster: self.cluster, handler: self)
             self.consumer = consumer
