@@ -11,18 +11,8 @@ struct FigureTable {
     let results: [RunResult]
 
     func write(to page: inout MarkupText) {
-        page.element("div", ["class": "scroll"]) { page in
-            page.element("table", ["class": "figures"]) { page in
-                page.element("thead") { page in
-                    page.element("tr") { page in
-                        page.element("th")
-                        for result in self.results { page.element("th", text: ReportPage.name(of: result.cluster)) }
-                    }
-                }
-                page.element("tbody") { page in
-                    for row in self.rows { self.write(row, to: &page) }
-                }
-            }
+        page.table(head: [""] + self.results.map { ReportPage.name(of: $0.cluster) }, style: "figures") { page in
+            for row in self.rows { self.write(row, to: &page) }
         }
     }
 

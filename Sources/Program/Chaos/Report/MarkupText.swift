@@ -28,6 +28,24 @@ struct MarkupText {
         self.element(name, attributes) { $0.write(text) }
     }
 
+    /// Writes a table that scrolls if it is too wide. It has no header row if `head` is empty.
+    mutating func table(
+        head: [String], style: String? = nil, frameStyle: String = "scroll", rows: (inout MarkupText) -> Void
+    ) {
+        self.element("div", ["class": frameStyle]) { page in
+            page.element("table", ["class": style]) { page in
+                if !head.isEmpty {
+                    page.element("thead") { page in
+                        page.element("tr") { page in
+                            for name in head { page.element("th", text: name) }
+                        }
+                    }
+                }
+                page.element("tbody", [:], rows)
+            }
+        }
+    }
+
     mutating func write(_ text: String) {
         self.text += Self.escaped(text)
     }

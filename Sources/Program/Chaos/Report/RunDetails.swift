@@ -73,23 +73,10 @@ struct RunDetails {
     }
 
     private static func table(_ head: [String], _ rows: [[String]], to page: inout MarkupText) {
-        page.element("div", ["class": "scroll"]) { page in
-            page.element("table") { page in
-                if !head.isEmpty {
-                    page.element("thead") { page in
-                        page.element("tr") { page in
-                            for name in head { page.element("th", text: name) }
-                        }
-                    }
-                }
-                page.element("tbody") { page in
-                    for row in rows {
-                        page.element("tr") { page in
-                            for (index, text) in row.enumerated() {
-                                page.element(index == 0 ? "th" : "td", text: text)
-                            }
-                        }
-                    }
+        page.table(head: head) { page in
+            for row in rows {
+                page.element("tr") { page in
+                    for (index, text) in row.enumerated() { page.element(index == 0 ? "th" : "td", text: text) }
                 }
             }
         }

@@ -67,23 +67,13 @@ struct RunVerdict {
 
     private func writeExpectations(to page: inout MarkupText) {
         guard !self.result.expectations.isEmpty else { return }
-        page.element("div", ["class": "scroll expected"]) { page in
-            page.element("table") { page in
-                page.element("thead") { page in
-                    page.element("tr") { page in
-                        for name in ["", "expected of", "wanted", "was"] { page.element("th", text: name) }
-                    }
-                }
-                page.element("tbody") { page in
-                    for each in self.result.expectations {
-                        page.element("tr", ["class": each.holds ? nil : "missed"]) { page in
-                            page.element(
-                                "td", ["class": each.holds ? "mark good" : "mark bad"], text: each.holds ? "✓" : "✗")
-                            page.element("th", text: each.name)
-                            page.element("td", text: each.expected)
-                            page.element("td", text: each.actual)
-                        }
-                    }
+        page.table(head: ["", "expected of", "wanted", "was"], frameStyle: "scroll expected") { page in
+            for each in self.result.expectations {
+                page.element("tr", ["class": each.holds ? nil : "missed"]) { page in
+                    page.element("td", ["class": each.holds ? "mark good" : "mark bad"], text: each.holds ? "✓" : "✗")
+                    page.element("th", text: each.name)
+                    page.element("td", text: each.expected)
+                    page.element("td", text: each.actual)
                 }
             }
         }
