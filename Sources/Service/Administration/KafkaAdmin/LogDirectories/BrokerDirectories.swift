@@ -17,7 +17,7 @@ package struct BrokerDirectories: Hashable, Sendable {
         package var replicas: [Replica] = []
 
         /// The size of all replicas and copies in bytes.
-        package var size: Int64 { self.replicas.reduce(0) { $0.addingSize($1.size) } }
+        package var size: Int64 { self.replicas.reduce(0) { $0.addingClamped($1.size) } }
     }
 
     package struct Replica: Hashable, Sendable {
@@ -93,13 +93,5 @@ package struct BrokerDirectories: Hashable, Sendable {
             }
         }
         return places
-    }
-}
-
-extension Int64 {
-    /// The sum of two sizes that a broker has reported, at most the largest number.
-    func addingSize(_ other: Int64) -> Int64 {
-        let (sum, overflow) = self.addingReportingOverflow(other)
-        return overflow ? .max : sum
     }
 }

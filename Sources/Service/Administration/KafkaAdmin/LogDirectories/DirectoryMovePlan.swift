@@ -35,7 +35,7 @@ package struct DirectoryMovePlan: Hashable, Sendable {
     package let moves: [Move]
 
     /// The size of the replicas that change their directory.
-    package var size: Int64 { self.moves.reduce(0) { $0.addingSize($1.source == $1.target ? 0 : $1.size) } }
+    package var size: Int64 { self.moves.reduce(0) { $0.addingClamped($1.source == $1.target ? 0 : $1.size) } }
 
     /// Moves replicas to one directory.
     ///
@@ -51,7 +51,9 @@ package struct DirectoryMovePlan: Hashable, Sendable {
                     .invalidArgument, "broker \(found.broker) has no replica of \(name) in a working log directory")
             }
             moves.append(Move(name, from: place.path, to: target.path, size: place.size))
-            if place.path != target.path, futures[name]?.path != target.path { needed = needed.addingSize(place.size) }
+            if place.path != target.path, futures[name]?.path != target.path {
+                needed = needed.addingClamped(place.size)
+            }
         }
         if let usable = target.usableBytes, needed > usable {
             throw ClientError(
@@ -114,7 +116,7 @@ package struct DirectoryMovePlan: Hashable, Sendable {
             guard place.path != move.target else { continue }
             if let future = futures[move.name], future.path == move.target {
                 progress.running.append(move.name)
-                progress.bytesLeft = progress.bytesLeft.addingSize(max(0, place.size - future.size))
+                progress.bytesLeft = progress.bytesLeft.addingClamped(max(0, place.size - future.size))
             } else {
                 progress.givenUp.append(move.name)
             }
