@@ -84,15 +84,11 @@ extension Admin {
         var state = DescribeTransactionsResponse.TransactionState()
         var coordinator = NodeID.none
         try await self.repeatingWhileLoading("describing transactional id '\(id)'") { () async throws(ClientError) in
-            var question = FindCoordinatorRequest()
-            question.key = id
+            var question = FindCoordinatorRequest(group: id)
             question.keyType = 1
-            question.coordinatorKeys = [id]
-            let answer = try await self.cluster.request(question, timeout: self.timeout)
-            let found = answer.coordinators.first
-            coordinator = found?.nodeId ?? answer.nodeId
-            let error = found?.errorCode ?? answer.errorCode
-            guard error == .noError else { return error }
+            let found = try await self.cluster.request(question, timeout: self.timeout).only
+            coordinator = found.nodeId
+            guard found.errorCode == .noError else { return found.errorCode }
             let response = try await self.cluster.request(request, to: .broker(coordinator), timeout: self.timeout)
             guard let first = response.transactionStates.first else { return .unknownServerError }
             state = first
@@ -158,15 +154,13 @@ extension Admin {
     }
 
     private func leader(of partition: TopicPartition) async throws(ClientError) -> NodeID {
-        let partitions = try await self.topics([partition.topic]).first?.partitions ?? []
-        let index = Int(partition.partition.rawValue)
-        guard partitions.indices.contains(index) else {
+        guard let leader = try await self.leaders(of: [partition])[partition] else {
             throw .refused(.unknownTopicOrPartition, nil, "looking for \(partition)")
         }
-        guard partitions[index].leader >= 0 else {
+        guard leader >= 0 else {
             throw .refused(.leaderNotAvailable, nil, "looking for the leader of \(partition)")
         }
-        return partitions[index].leader
+        return leader
     }
 
     /// Retries while coordinators load or move.

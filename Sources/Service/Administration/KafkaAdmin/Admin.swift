@@ -118,14 +118,8 @@ package struct Admin: Sendable {
         NodeID]
     {
         let wanted = Set(partitions)
-        var leaders: [TopicPartition: NodeID] = [:]
-        for topic in try await self.topics(Set(wanted.map(\.topic)).sorted()) {
-            for (index, partition) in topic.partitions.enumerated() {
-                let name = TopicPartition(topic: topic.name, partition: PartitionIndex(Int32(index)))
-                if wanted.contains(name) { leaders[name] = partition.leader }
-            }
-        }
-        return leaders
+        let states = try await self.partitionStates(of: Set(wanted.map(\.topic)))
+        return states.filter { wanted.contains($0.key) }.mapValues(\.leader)
     }
 
     /// Waits until all partitions of a topic have a leader.

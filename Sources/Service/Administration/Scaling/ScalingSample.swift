@@ -161,26 +161,14 @@ package struct ScalingSample: Sendable {
         return configs
     }
 
-    private static func reassignments(
-        _ admin: Admin
-    ) async throws(ClientError) -> [ListPartitionReassignmentsResponse.OngoingTopicReassignment] {
-        var request = ListPartitionReassignmentsRequest()
-        request.timeoutMs = Int32(clamping: admin.timeout.milliseconds)
-        let listed = try await admin.cluster.request(request, timeout: admin.timeout)
-        guard listed.errorCode == .noError else {
-            throw .refused(listed.errorCode, listed.errorMessage, "listing the reassignments")
-        }
-        return listed.topics
-    }
-
     private static func topics(
         _ admin: Admin, drainedZones: [String], includesLeaderZones: Bool
     ) async throws(ClientError) -> [ClusterLoad.Topic] {
         // A reassignment may end just after the description, whose replicas would then look like a higher replication factor.
-        let earlier = try await Self.reassignments(admin)
+        let earlier = try await admin.runningMoves()
         let described = try await admin.topics()
-        let listed = earlier + (try await Self.reassignments(admin))
-        let running = Dictionary(listed.map { ($0.name, $0.partitions) }, uniquingKeysWith: +)
+        let listed = earlier + (try await admin.runningMoves())
+        let running = Dictionary(grouping: listed, by: \.partition.topic)
         let zones =
             includesLeaderZones ? try await admin.setting(ZoneConfigKey.leaders, of: described.map(\.name)) : [:]
         let cloud = try await admin.cloudTopics(among: described)
@@ -189,11 +177,11 @@ package struct ScalingSample: Sendable {
                 ClusterLoad.Partition(replicas: $0.replicas, isr: $0.isr, leader: $0.leader)
             }
             for reassignment in running[topic.name] ?? [] {
-                let index = Int(reassignment.partitionIndex.rawValue)
+                let index = Int(reassignment.partition.partition.rawValue)
                 guard partitions.indices.contains(index) else { continue }
                 partitions[index].replicas = reassignment.replicas
-                partitions[index].adding = reassignment.addingReplicas
-                partitions[index].removing = reassignment.removingReplicas
+                partitions[index].adding = reassignment.adding
+                partitions[index].removing = reassignment.removing
             }
             let preference = LeaderPreference(
                 zones: MetadataImage.zoneList(zones[topic.name]), drainedZones: drainedZones)

@@ -55,7 +55,7 @@ struct BrokerRetirementTests {
                 [2], true, { $0.errors[.describeLogDirs] = .clusterAuthorizationFailed },
                 "describing the log directories of broker"
             ),
-            ([2], true, { $0.errors[.listPartitionReassignments] = .policyViolation }, "listing the reassignments"),
+            ([2], true, { $0.errors[.listPartitionReassignments] = .policyViolation }, "listing reassignments"),
         ]
         for (brokers, force, change, expected) in cases {
             let found = try await Self.outcome(change) { _ = try await $0.decommission(brokers, force: force) }
