@@ -9,13 +9,9 @@ extension Admin {
     ///
     /// - Throws: `refused` if the cluster has no bin, or the errors of `ClusterClient.request`.
     package func bin() async throws(ClientError) -> [BinEntry] {
-        var resource = DescribeConfigsRequest.DescribeConfigsResource()
-        resource.resourceType = ConfigResource.Kind.bin.rawValue
-        var request = DescribeConfigsRequest()
-        request.resources = [resource]
-        let result = try await self.cluster.request(request, timeout: self.timeout).results.first
-        guard let result, result.errorCode == .noError else {
-            throw .refused(result?.errorCode ?? .unknownServerError, "the bin needs Apus 0.5.0", "listing the bin")
+        let result = try await self.describeResource(.bin, "")
+        guard result.errorCode == .noError else {
+            throw .refused(result.errorCode, "the bin needs Apus 0.5.0", "listing the bin")
         }
         return result.configs.compactMap { $0.value.flatMap(BinEntry.init(hexadecimal:)) }
     }

@@ -39,16 +39,11 @@ extension Admin {
     private func roleConfigs(
         of role: String = "", named names: [String]?, at target: RequestTarget
     ) async throws(ClientError) -> [DescribeConfigsResponse.DescribeConfigsResourceResult] {
-        var resource = DescribeConfigsRequest.DescribeConfigsResource()
-        resource.resourceType = ConfigResource.Kind.role.rawValue
-        resource.resourceName = role
-        resource.configurationKeys = names
-        var request = DescribeConfigsRequest()
-        request.resources = [resource]
-        let result = try await self.cluster.request(request, to: target, timeout: self.timeout).results.first
-        let code: ErrorCode = result?.errorCode ?? .unknownServerError
-        if code == .invalidRequest { return [] }
-        guard let result, code == .noError else { throw .refused(code, result?.errorMessage, "listing roles") }
+        let result = try await self.describeResource(.role, role, names: names, at: target)
+        if result.errorCode == .invalidRequest { return [] }
+        guard result.errorCode == .noError else {
+            throw .refused(result.errorCode, result.errorMessage, "listing roles")
+        }
         return result.configs
     }
 

@@ -1,6 +1,7 @@
 package import Client
 import Core
 import Messages
+import Metadata
 
 extension Admin {
     /// The configs of a topic by name, including inherited ones.
@@ -69,6 +70,21 @@ extension Admin {
                 return AdminOutcome(owner, answer?.errorCode, answer?.errorMessage, "altering settings of \(owner)", ())
             }
         }
+    }
+
+    /// The broker's answer about one resource, whose error code the caller checks.
+    func describeResource(
+        _ kind: ConfigResource.Kind, _ name: String, names: [String]? = nil, at target: RequestTarget = .anyBroker
+    ) async throws(ClientError) -> DescribeConfigsResponse.DescribeConfigsResult {
+        var resource = DescribeConfigsRequest.DescribeConfigsResource()
+        resource.resourceType = kind.rawValue
+        resource.resourceName = name
+        resource.configurationKeys = names
+        var request = DescribeConfigsRequest()
+        request.resources = [resource]
+        let response = try await self.cluster.request(request, to: target, timeout: self.timeout)
+        guard let result = response.results.first else { throw .refused(.unknownServerError, nil, "reading configs") }
+        return result
     }
 
     /// The configs of each owner, in the order of `owners`. Empty for a deleted topic if there are several owners.

@@ -145,16 +145,9 @@ package struct ScalingSample: Sendable {
         _ names: [String], of broker: NodeID?, _ admin: Admin
     ) async throws(ClientError) -> [String: String] {
         guard let broker else { return [:] }
-        var resource = DescribeConfigsRequest.DescribeConfigsResource()
-        resource.resourceType = ConfigResource.Kind.broker.rawValue
-        resource.resourceName = broker.description
-        resource.configurationKeys = names
-        var request = DescribeConfigsRequest()
-        request.resources = [resource]
-        let result = try await admin.cluster.request(request, to: .broker(broker), timeout: admin.timeout).results.first
-        guard let result, result.errorCode == .noError else {
-            throw .refused(
-                result?.errorCode ?? .unknownServerError, result?.errorMessage, "describing broker \(broker)")
+        let result = try await admin.describeResource(.broker, broker.description, names: names, at: .broker(broker))
+        guard result.errorCode == .noError else {
+            throw .refused(result.errorCode, result.errorMessage, "describing broker \(broker)")
         }
         var configs: [String: String] = [:]
         for config in result.configs { configs[config.name] = config.value }
