@@ -20,9 +20,7 @@ extension Admin {
         request.operation = filter.operation.rawValue
         request.permissionType = filter.permission.rawValue
         let response = try await self.cluster.request(request, to: target, timeout: self.timeout)
-        guard response.errorCode == .noError else {
-            throw .refused(response.errorCode, response.errorMessage, "listing ACLs")
-        }
+        try ClientError.check(response.errorCode, response.errorMessage, "listing ACLs")
         return response.resources.flatMap { resource in
             resource.acls.map { acl in
                 AccessControlEntry(

@@ -10,9 +10,7 @@ extension Admin {
     /// - Throws: `refused` if the cluster has no bin, or the errors of `ClusterClient.request`.
     package func bin() async throws(ClientError) -> [BinEntry] {
         let result = try await self.describeResource(.bin, "")
-        guard result.errorCode == .noError else {
-            throw .refused(result.errorCode, "the bin needs Apus 0.5.0", "listing the bin")
-        }
+        try ClientError.check(result.errorCode, "the bin needs Apus 0.5.0", "listing the bin")
         return result.configs.compactMap { $0.value.flatMap(BinEntry.init(hexadecimal:)) }
     }
 
@@ -42,6 +40,6 @@ extension Admin {
         request.resources[0].resourceType = ConfigResource.Kind.bin.rawValue
         let answer = try await self.askController(request) { $0.responses.map(\.errorCode) }.responses.first
         let task = "\(action == .purge ? "purging" : "undeleting") topic '\(entry.name)'"
-        try AdminOutcome((), answer?.errorCode, answer?.errorMessage, task, ()).result.get()
+        try ClientError.check(answer?.errorCode, answer?.errorMessage, task)
     }
 }

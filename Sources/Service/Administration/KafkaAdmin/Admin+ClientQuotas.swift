@@ -36,9 +36,7 @@ extension Admin {
             return component
         }
         let response = try await self.cluster.request(request, timeout: self.timeout)
-        guard response.errorCode == .noError else {
-            throw .refused(response.errorCode, response.errorMessage, "listing quotas")
-        }
+        try ClientError.check(response.errorCode, response.errorMessage, "listing quotas")
         return (response.entries ?? []).map { entry in
             ClientQuota(
                 entity: Dictionary(entry.entity.map { ($0.entityType, $0.entityName) }, uniquingKeysWith: { $1 }),

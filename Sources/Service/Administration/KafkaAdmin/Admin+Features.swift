@@ -70,7 +70,7 @@ extension Admin {
         (request.clientSoftwareName, request.clientSoftwareVersion) = ("apus", ApusVersion.current)
         // Version 4 is the first that lists features whose lowest level is 0.
         let response = try await self.cluster.request(request, newest: 4, timeout: self.timeout)
-        guard response.errorCode == .noError else { throw .explained(response.errorCode, nil, "describing features") }
+        try ClientError.check(response.errorCode, nil, "describing features")
         var features: [String: DescribedFeatures.Feature] = [:]
         for entry in response.supportedFeatures where entry.minVersion <= entry.maxVersion {
             features[entry.name] = .init(name: entry.name, supported: entry.minVersion...entry.maxVersion, level: 0)
@@ -99,9 +99,7 @@ extension Admin {
         }
         guard !request.featureUpdates.isEmpty else { return }
         let response = try await self.askController(request) { [$0.errorCode] }
-        guard response.errorCode == .noError else {
-            throw .explained(response.errorCode, response.errorMessage, "changing features")
-        }
+        try ClientError.check(response.errorCode, response.errorMessage, "changing features")
         for result in response.results where result.errorCode != .noError {
             throw .explained(result.errorCode, result.errorMessage, "changing \(result.feature)")
         }

@@ -83,9 +83,7 @@ extension Admin {
         } code: {
             $0.errorCode
         }
-        guard response.errorCode == .noError else {
-            throw .refused(response.errorCode, nil, "listing the groups of broker \(broker)")
-        }
+        try ClientError.check(response.errorCode, nil, "listing the groups of broker \(broker)")
         return response.groups.map {
             ListedGroup(id: $0.groupId, type: $0.groupType, state: $0.groupState, protocolType: $0.protocolType)
         }
@@ -144,9 +142,7 @@ extension Admin {
         request.groupIds = [id]
         guard let (group, node) = try await self.description(of: id, request, group: \.groups.first, code: \.errorCode)
         else { return nil }
-        guard group.errorCode == .noError else {
-            throw .refused(group.errorCode, group.errorMessage, "describing group '\(id)'")
-        }
+        try ClientError.check(group.errorCode, group.errorMessage, "describing group '\(id)'")
         return DescribedGroup(group, coordinator: node)
     }
 
@@ -160,9 +156,7 @@ extension Admin {
             throw ClientError(.malformed, "the coordinator of group '\(id)' did not return it")
         }
         if group.errorCode == .groupIDNotFound || group.groupState == "Dead" { return nil }
-        guard group.errorCode == .noError else {
-            throw .refused(group.errorCode, group.errorMessage, "describing group '\(id)'")
-        }
+        try ClientError.check(group.errorCode, group.errorMessage, "describing group '\(id)'")
         return DescribedGroup(group, coordinator: node)
     }
 
@@ -253,10 +247,8 @@ extension Admin {
         let (response, _) = try await self.ask(coordinatorOf: id, request) {
             $0.results.first?.errorCode ?? .unknownServerError
         }
-        let error = response.results.first?.errorCode ?? .unknownServerError
-        guard error == .noError else {
-            throw .refused(error, response.results.first?.errorMessage, "deleting group '\(id)'")
-        }
+        let result = response.results.first
+        try ClientError.check(result?.errorCode, result?.errorMessage, "deleting group '\(id)'")
     }
 
     // MARK: Coordinators
@@ -283,10 +275,8 @@ extension Admin {
         } code: {
             $0.errorCode
         }
-        guard coordinator.errorCode == .noError else {
-            throw .refused(
-                coordinator.errorCode, coordinator.errorMessage, "finding the coordinator of group '\(group)'")
-        }
+        try ClientError.check(
+            coordinator.errorCode, coordinator.errorMessage, "finding the coordinator of group '\(group)'")
         return coordinator.nodeId
     }
 

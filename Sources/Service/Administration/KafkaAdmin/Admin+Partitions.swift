@@ -83,8 +83,7 @@ extension Admin {
         var request = CreatePartitionsRequest()
         (request.topics, request.timeoutMs, request.validateOnly) = ([topic], self.requestTimeoutMs, validateOnly)
         let answer = try await self.askController(request) { $0.results.map(\.errorCode) }.results.first
-        try AdminOutcome(name, answer?.errorCode, answer?.errorMessage, "adding partitions to topic '\(name)'", ())
-            .result.get()
+        try ClientError.check(answer?.errorCode, answer?.errorMessage, "adding partitions to topic '\(name)'")
     }
 
     /// Elects leaders. The value of an outcome is false if the partition needed no election.
@@ -103,7 +102,7 @@ extension Admin {
                 return entry
             }
             let response = try await self.askController(request) { [$0.errorCode] }
-            guard response.errorCode == .noError else { throw .explained(response.errorCode, nil, "electing leaders") }
+            try ClientError.check(response.errorCode, nil, "electing leaders")
             var answers: [TopicPartition: ElectLeadersResponse.PartitionResult] = [:]
             for topic in response.replicaElectionResults {
                 for answer in topic.partitionResult {

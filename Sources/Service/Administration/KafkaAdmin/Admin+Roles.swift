@@ -41,9 +41,7 @@ extension Admin {
     ) async throws(ClientError) -> [DescribeConfigsResponse.DescribeConfigsResourceResult] {
         let result = try await self.describeResource(.role, role, names: names, at: target)
         if result.errorCode == .invalidRequest { return [] }
-        guard result.errorCode == .noError else {
-            throw .refused(result.errorCode, result.errorMessage, "listing roles")
-        }
+        try ClientError.check(result.errorCode, result.errorMessage, "listing roles")
         return result.configs
     }
 
@@ -84,7 +82,7 @@ extension Admin {
             request.resources = [IncrementalAlterConfigsRequest.AlterConfigsResource(changes, ofRole: name)]
             request.validateOnly = validateOnly
             let answer = try await self.askController(request) { $0.responses.map(\.errorCode) }.responses.first
-            try AdminOutcome((), answer?.errorCode, answer?.errorMessage, "changing role '\(name)'", ()).result.get()
+            try ClientError.check(answer?.errorCode, answer?.errorMessage, "changing role '\(name)'")
         }
         if !granting.isEmpty, !validateOnly { try await self.createAccessControlEntries(granting) }
     }

@@ -39,7 +39,7 @@ extension Admin {
         var request = ListConfigResourcesRequest()
         request.resourceTypes = [resourceType]
         let response = try await self.cluster.request(request, timeout: self.timeout)
-        guard response.errorCode == .noError else { throw .refused(response.errorCode, nil, action) }
+        try ClientError.check(response.errorCode, nil, action)
         return response.configResources.filter { $0.resourceType == resourceType }.map(\.resourceName)
     }
 

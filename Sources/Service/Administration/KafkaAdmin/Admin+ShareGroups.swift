@@ -31,9 +31,7 @@ extension Admin {
 
     func describeShareGroup(_ id: String) async throws(ClientError) -> DescribedGroup? {
         guard let (group, node) = try await self.shareDescription(id) else { return nil }
-        guard group.errorCode == .noError else {
-            throw .refused(group.errorCode, group.errorMessage, "describing group '\(id)'")
-        }
+        try ClientError.check(group.errorCode, group.errorMessage, "describing group '\(id)'")
         let members = group.members.map { member in
             DescribedGroup.Member(
                 id: member.memberId, instanceID: nil, clientID: member.clientId, host: member.clientHost,
@@ -105,9 +103,7 @@ extension Admin {
             return topic
         }
         let (response, _) = try await self.ask(coordinatorOf: group, request) { $0.errorCode }
-        guard response.errorCode == .noError else {
-            throw .refused(response.errorCode, response.errorMessage, "setting offsets of group '\(group)'")
-        }
+        try ClientError.check(response.errorCode, response.errorMessage, "setting offsets of group '\(group)'")
         for topic in response.responses {
             guard let refused = topic.partitions.first(where: { $0.errorCode != .noError }) else { continue }
             let name = TopicPartition(topic: topic.topicName, partition: refused.partitionIndex)

@@ -48,9 +48,7 @@ extension Admin {
         request.groupIds = [id]
         guard let (group, node) = try await self.description(of: id, request, group: \.groups.first, code: \.errorCode)
         else { return nil }
-        guard group.errorCode == .noError else {
-            throw .refused(group.errorCode, group.errorMessage, "describing group '\(id)'")
-        }
+        try ClientError.check(group.errorCode, group.errorMessage, "describing group '\(id)'")
         let topology = (group.topology?.subtopologies ?? []).map { DescribedGroup.Subtopology($0) }
         let topics = try await self.visibleTopics(among: Set(topology.flatMap(\.inputs)))
         let counts = Dictionary(topics.map { ($0.name, $0.partitions.count) }) { $1 }

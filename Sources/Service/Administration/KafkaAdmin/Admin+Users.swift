@@ -38,9 +38,7 @@ extension Admin {
             return [user]
         }
         let response = try await self.cluster.request(request, timeout: self.timeout)
-        guard response.errorCode == .noError else {
-            throw .explained(response.errorCode, response.errorMessage, "listing users")
-        }
+        try ClientError.check(response.errorCode, response.errorMessage, "listing users")
         return response.results.filter { $0.errorCode == .noError }.map { result in
             let credentials = result.credentialInfos.sorted { $0.mechanism < $1.mechanism }.compactMap { entry in
                 ScramFunction(rawValue: entry.mechanism).map {
@@ -133,6 +131,6 @@ extension Admin {
 
     private func send(_ request: AlterUserScramCredentialsRequest, _ what: String) async throws(ClientError) {
         let answer = try await self.askController(request) { $0.results.map(\.errorCode) }.results.first
-        try AdminOutcome((), answer?.errorCode, answer?.errorMessage, what, ()).result.get()
+        try ClientError.check(answer?.errorCode, answer?.errorMessage, what)
     }
 }

@@ -154,9 +154,7 @@ package struct Admin: Sendable {
                 clusterID: known.clusterID ?? "", controllerID: known.controllerID,
                 brokers: known.brokers.values.sorted { $0.node < $1.node })
         }
-        guard response.errorCode == .noError else {
-            throw .refused(response.errorCode, response.errorMessage, "describing the cluster")
-        }
+        try ClientError.check(response.errorCode, response.errorMessage, "describing the cluster")
         let brokers = response.brokers.map {
             BrokerEndpoint(node: $0.brokerId, host: $0.host, port: $0.port, rack: $0.rack)
         }

@@ -48,6 +48,13 @@ extension ClientError {
         return error
     }
 
+    /// Throws the error of a broker's answer, if it has one.
+    ///
+    /// - Parameter code: nil if the response lacks the item.
+    static func check(_ code: ErrorCode?, _ words: String?, _ what: @autoclosure () -> String) throws(ClientError) {
+        guard code == .noError else { throw .explained(code ?? .unknownServerError, words, what()) }
+    }
+
     static func absentBroker(_ node: NodeID, among brokers: [NodeID]) -> ClientError {
         ClientError(
             .refused(.brokerNotAvailable),

@@ -114,9 +114,7 @@ package struct ScalingSample: Sendable {
         for outcome in outcomes {
             guard let response = outcome.value else { continue }
             let broker = outcome.subject
-            guard response.errorCode == .noError else {
-                throw .refused(response.errorCode, nil, "describing the log directories of broker \(broker)")
-            }
+            try ClientError.check(response.errorCode, nil, "describing the log directories of broker \(broker)")
             reports[broker] = DiskReport(response)
         }
         guard !reports.isEmpty else {
@@ -146,9 +144,7 @@ package struct ScalingSample: Sendable {
     ) async throws(ClientError) -> [String: String] {
         guard let broker else { return [:] }
         let result = try await admin.describeResource(.broker, broker.description, names: names, at: .broker(broker))
-        guard result.errorCode == .noError else {
-            throw .refused(result.errorCode, result.errorMessage, "describing broker \(broker)")
-        }
+        try ClientError.check(result.errorCode, result.errorMessage, "describing broker \(broker)")
         var configs: [String: String] = [:]
         for config in result.configs { configs[config.name] = config.value }
         return configs

@@ -155,9 +155,7 @@ extension Admin {
             }
         }
         let response = try await self.cluster.request(request, to: .broker(broker), timeout: self.timeout)
-        guard response.errorCode == .noError else {
-            throw .refused(response.errorCode, nil, "describing the log directories of broker \(broker)")
-        }
+        try ClientError.check(response.errorCode, nil, "describing the log directories of broker \(broker)")
         return BrokerDirectories(broker: broker, response)
     }
 }

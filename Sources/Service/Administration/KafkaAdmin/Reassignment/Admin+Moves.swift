@@ -244,9 +244,7 @@ extension Admin {
                 return topic
             }
             let response = try await self.askController(request) { [$0.errorCode] }
-            guard response.errorCode == .noError else {
-                throw .explained(response.errorCode, response.errorMessage, "reassigning partitions")
-            }
+            try ClientError.check(response.errorCode, response.errorMessage, "reassigning partitions")
             for topic in response.responses {
                 for answer in topic.partitions where answer.errorCode != .noError {
                     let partition = TopicPartition(topic: topic.name, partition: answer.partitionIndex)

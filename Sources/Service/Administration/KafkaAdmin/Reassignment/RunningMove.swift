@@ -97,9 +97,7 @@ extension Admin {
         var request = ListPartitionReassignmentsRequest()
         request.timeoutMs = self.requestTimeoutMs
         let response = try await self.askController(request) { [$0.errorCode] }
-        guard response.errorCode == .noError else {
-            throw .explained(response.errorCode, response.errorMessage, "listing reassignments")
-        }
+        try ClientError.check(response.errorCode, response.errorMessage, "listing reassignments")
         return response.topics.flatMap { topic in
             topic.partitions.map {
                 RunningMove(
