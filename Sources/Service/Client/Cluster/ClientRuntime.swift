@@ -5,62 +5,48 @@ package import System
 package final class ClientRuntime: Sendable {
     package let loop: EventLoop
     package let network: Network
-    private let loops: EventLoopGroup
-    private let blocking: BlockingPool
-    private let seed: @Sendable () -> UInt64
 
     /// Starts the threads.
     ///
     /// - Throws: `system` if no threads are left.
-    package init() throws(ClientError) {
+    package convenience init() throws(ClientError) {
+        let network: Network
         do {
-            self.loops = try EventLoopGroup(count: 1, name: "client")
-            self.blocking = try BlockingPool(threadCount: 1, capacity: 1024, name: "client-io")
-            try self.loops.start()
+            let loops = try EventLoopGroup(count: 1, name: "client")
+            let blocking = try BlockingPool(threadCount: 1, capacity: 1024, name: "client-io")
+            try loops.start()
+            network = Network(loops: loops, blocking: blocking)
         } catch {
             throw ClientError(.system, "\(error)")
         }
-        self.network = Network(loops: self.loops, blocking: self.blocking)
-        self.loop = self.loops.next()
-        self.seed = {
-            var random = SystemRandomNumberGenerator()
-            return random.next()
-        }
+        self.init(sharing: network)
     }
 
     /// Runs clients in virtual time. Callbacks and deadlines work as usual, but nothing may block a thread.
     ///
     /// - Parameter loop: a virtual event loop.
-    package init(loop: EventLoop, network virtual: any VirtualNetwork) {
+    package convenience init(loop: EventLoop, network virtual: any VirtualNetwork) {
         guard let host = loop.clock.host else { preconditionFailure("the event loop is not virtual") }
-        self.loop = loop
-        self.loops = EventLoopGroup([self.loop])
-        self.blocking = BlockingPool(host: host)
-        self.network = Network(loops: self.loops, blocking: self.blocking, virtual: virtual)
-        self.seed = { host.nextSeed() }
+        self.init(sharing: Network(loops: EventLoopGroup([loop]), blocking: BlockingPool(host: host), virtual: virtual))
     }
 
-    /// Runs clients on a network with one loop, real or virtual. Its owner stops it, so do not call `stop`.
+    /// Runs clients on a network with one loop, real or virtual. If another owner stops it, do not call `stop`.
     package init(sharing network: Network) {
         self.network = network
-        self.loops = network.loops
-        self.blocking = network.blocking
         self.loop = network.loops.next()
-        let host = self.loop.clock.host
-        self.seed = { host?.nextSeed() ?? UInt64.random(in: .min ... .max) }
     }
 
     /// A seed for a client's random numbers.
-    func nextSeed() -> UInt64 { self.seed() }
+    func nextSeed() -> UInt64 { self.loop.clock.host?.nextSeed() ?? UInt64.random(in: .min ... .max) }
 
     /// Closes the remaining connections and stops the threads. Do not call it on the loop.
     ///
     /// In virtual time everything is discarded without callbacks.
     package func stop() {
         self.network.closeAll()
-        self.loops.stop()
+        self.network.loops.stop()
         if self.loop.clock.host != nil { self.network.abandon() }
         self.network.lookups.stop()
-        self.blocking.stop()
+        self.network.blocking.stop()
     }
 }
