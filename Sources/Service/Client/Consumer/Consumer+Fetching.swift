@@ -245,7 +245,7 @@ extension Consumer {
         do throws(RecordError) {
             while let entry = try scanner.next() {
                 let batch = try entry.asBatch(scratch: self.scratch)
-                guard !self.configuration.checksCRCs || batch.hasValidChecksum else {
+                guard batch.hasValidChecksum else {
                     throw RecordError(.corruptBatch, "the checksum of the batch at \(batch.header.baseOffset) is wrong")
                 }
                 let isWanted = try self.isWanted(batch, &filter)

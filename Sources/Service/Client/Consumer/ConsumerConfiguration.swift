@@ -26,8 +26,6 @@ package struct ConsumerConfiguration: Sendable {
     /// delay `reachedEnd`.
     package var endsAtStableOffset = false
     package var reset = Reset.earliest
-    /// `check.crcs`.
-    package var checksCRCs = true
     /// The delay before a failed fetch is retried: `retry.backoff.ms`.
     package var retryBackoff = Interval.milliseconds(20)
 

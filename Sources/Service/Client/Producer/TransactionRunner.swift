@@ -45,8 +45,6 @@ package final class TransactionRunner: @unchecked Sendable {
     private var coordinators: [CoordinatorKey: NodeID] = [:]
     private var work: Work?
     private var isClosed = false
-    /// When EndTxn of the last transaction was sent first.
-    package private(set) var endRequestedAt = Instant(nanoseconds: 0)
 
     private struct CoordinatorKey: Hashable {
         var name: String
@@ -259,7 +257,6 @@ extension TransactionRunner {
         request.producerId = self.id
         request.producerEpoch = self.epoch
         request.committed = work.draft.isCommit
-        self.endRequestedAt = self.loop.now
         self.ask(request, newest: 5, of: self.transactionCoordinator, code: \.errorCode) { response in
             guard response.errorCode == .noError else {
                 // An earlier attempt may have succeeded, and its response was lost.
