@@ -34,15 +34,6 @@ package struct ClusterPlan: Equatable, Sendable {
         package var isController: Bool
         /// Whether it is a broker that only runs after a `join`.
         package var isSpare = false
-
-        package init(
-            id: Int, zone: String, isBroker: Bool, isController: Bool
-        ) {
-            self.id = id
-            self.zone = zone
-            self.isBroker = isBroker
-            self.isController = isController
-        }
     }
 
     package struct Setting: Equatable, Sendable {

@@ -31,16 +31,6 @@ package struct DescribedGroup: Hashable, Sendable {
         package var tasks: Tasks?
         /// A static member of the consumer protocol has closed, and keeps its partitions until its session ends.
         package var hasStopped = false
-
-        package init(
-            id: String, instanceID: String?, clientID: String, host: String, partitions: [TopicPartition]
-        ) {
-            self.id = id
-            self.instanceID = instanceID
-            self.clientID = clientID
-            self.host = host
-            self.partitions = partitions
-        }
     }
 
     package var id: String

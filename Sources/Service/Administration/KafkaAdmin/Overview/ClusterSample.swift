@@ -19,11 +19,6 @@ package struct ClusterSample: Hashable, Sendable {
         package var committed: [TopicPartition: Offset]
         /// Only for a share group: the records that it has yet to finish, if the broker tells them.
         package var unfinished: Int64?
-
-        package init(state: String, committed: [TopicPartition: Offset]) {
-            self.state = state
-            self.committed = committed
-        }
     }
 
     /// When the brokers were asked, on a monotonic clock.
