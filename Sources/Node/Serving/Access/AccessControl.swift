@@ -85,8 +85,7 @@ package final class AccessControl: Sendable {
         if let operation = onCluster {
             return explain(operation, .cluster).reason.description
         }
-        let resources =
-            (message as? any GuardedChange)?.guardedResources(for: caller.subject.principal, in: image) ?? []
+        let resources = GuardedResource.all(in: message, for: caller.subject.principal, image)
         var rules: [String] = []
         for resource in resources.prefix(ClusterChangeSummary.subjectsMax) {
             guard let need = AccessTable.need(of: api, on: resource.type) else { continue }
