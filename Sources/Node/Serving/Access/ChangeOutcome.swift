@@ -9,7 +9,8 @@ struct ChangeOutcome {
 
     /// The outcomes of a request for `subjects`, successes first.
     static func all(of subjects: [String], in response: some KafkaResponse) -> [ChangeOutcome] {
-        if let results = (response as? any ItemizedResponse)?.outcomes, !results.isEmpty {
+        let results = Self.items(in: response)
+        if !results.isEmpty {
             return Dictionary(grouping: Self.withMembers(results, among: subjects), by: \.errors).values
                 .map { ChangeOutcome(subjects: $0.flatMap(\.subjects), errors: $0[0].errors) }
                 .sorted { ($0.hasSuccess ? 0 : 1, $0.text) < ($1.hasSuccess ? 0 : 1, $1.text) }
@@ -54,45 +55,27 @@ extension ElectLeadersResponse: SummarizedResponse {}
 extension AlterPartitionReassignmentsResponse: SummarizedResponse {}
 extension UpdateFeaturesResponse: SummarizedResponse {}
 
-/// A response with a result for each resource. Users with rights for one of them can name any number of others.
-private protocol ItemizedResponse {
-    var outcomes: [ChangeOutcome] { get }
-}
-
 extension ChangeOutcome {
-    fileprivate init(_ subject: String, _ error: ErrorCode) { self.init(subjects: [subject], errors: [error]) }
-}
+    private init(_ subject: String, _ error: ErrorCode) { self.init(subjects: [subject], errors: [error]) }
 
-extension CreateTopicsResponse: ItemizedResponse {
-    var outcomes: [ChangeOutcome] { self.topics.map { .init("topic:\($0.name)", $0.errorCode) } }
-}
-
-extension DeleteTopicsResponse: ItemizedResponse {
-    var outcomes: [ChangeOutcome] { self.responses.map { .init("topic:\($0.name ?? "\($0.topicId)")", $0.errorCode) } }
-}
-
-extension CreatePartitionsResponse: ItemizedResponse {
-    var outcomes: [ChangeOutcome] { self.results.map { .init("topic:\($0.name)", $0.errorCode) } }
-}
-
-extension AlterConfigsResponse: ItemizedResponse {
-    var outcomes: [ChangeOutcome] {
-        self.responses.map { .init(ConfigResource.text($0.resourceType, $0.resourceName), $0.errorCode) }
-    }
-}
-
-extension IncrementalAlterConfigsResponse: ItemizedResponse {
-    var outcomes: [ChangeOutcome] {
-        self.responses.map { .init(ConfigResource.text($0.resourceType, $0.resourceName), $0.errorCode) }
-    }
-}
-
-extension DeleteGroupsResponse: ItemizedResponse {
-    var outcomes: [ChangeOutcome] { self.results.map { .init("group:\($0.groupId)", $0.errorCode) } }
-}
-
-extension DeleteRecordsResponse: ItemizedResponse {
-    var outcomes: [ChangeOutcome] {
-        self.topics.map { .init(subjects: ["topic:\($0.name)"], errors: Set($0.partitions.map(\.errorCode))) }
+    /// The result of each resource, if the response has them. Users with rights for one can name any number of others.
+    private static func items(in response: some KafkaResponse) -> [ChangeOutcome] {
+        switch response {
+        case let answer as CreateTopicsResponse: return answer.topics.map { Self("topic:\($0.name)", $0.errorCode) }
+        case let answer as DeleteTopicsResponse:
+            return answer.responses.map { Self("topic:\($0.name ?? "\($0.topicId)")", $0.errorCode) }
+        case let answer as CreatePartitionsResponse:
+            return answer.results.map { Self("topic:\($0.name)", $0.errorCode) }
+        case let answer as AlterConfigsResponse:
+            return answer.responses.map { Self(ConfigResource.text($0.resourceType, $0.resourceName), $0.errorCode) }
+        case let answer as IncrementalAlterConfigsResponse:
+            return answer.responses.map { Self(ConfigResource.text($0.resourceType, $0.resourceName), $0.errorCode) }
+        case let answer as DeleteGroupsResponse: return answer.results.map { Self("group:\($0.groupId)", $0.errorCode) }
+        case let answer as DeleteRecordsResponse:
+            return answer.topics.map { topic in
+                Self(subjects: ["topic:\(topic.name)"], errors: Set(topic.partitions.map(\.errorCode)))
+            }
+        default: return []
+        }
     }
 }
