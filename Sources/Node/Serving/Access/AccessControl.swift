@@ -96,11 +96,6 @@ package final class AccessControl: Sendable {
         return rules.isEmpty ? "no ACL is required" : rules.joined(separator: "; ")
     }
 
-    /// Logs the outcome of a request to change the cluster.
-    func noteChange(_ outcome: ChangeOutcome, rules: String, by caller: CallerIdentity, api: APIKey) {
-        self.audit.note(outcome, rules: rules, by: caller, api: api)
-    }
-
     /// All operations that `caller` is allowed on a resource.
     ///
     /// - Parameter isRemembered: whether the result is cached. Pass false for responses that list all topics, which

@@ -18,9 +18,9 @@ extension Request {
     /// Logs a change with the outcomes in its response.
     package func note(_ change: ClusterChangeSummary, response: some KafkaResponse) {
         guard !change.subjects.isEmpty else { return }
+        let identity = self.caller.identity
         for outcome in ChangeOutcome.all(of: change.subjects, in: response) {
-            self.caller.identity.access.noteChange(
-                outcome, rules: change.rules, by: self.caller.identity, api: self.apiKey)
+            identity.access.audit.note(outcome, rules: change.rules, by: identity, api: self.apiKey)
         }
     }
 }
