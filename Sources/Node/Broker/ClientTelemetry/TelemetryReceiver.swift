@@ -45,7 +45,9 @@ package final class TelemetryReceiver: NodeComponent {
         self.loop = platform.largeRequests
         self.log = log
         self.register(in: metrics)
-        calls.serve(.pushingClients) { question, reply in threads.compute { reply(self.answer(question)) } }
+        calls.serve(.pushingClients, asking: String?.self) { id, reply in
+            threads.compute { reply(.success(self.pushingClients(instanceID: id).payload)) }
+        }
     }
 
     /// A copy, which is read without the lock.
@@ -190,19 +192,14 @@ package final class TelemetryReceiver: NodeComponent {
 
     // MARK: - Calls of brokers
 
-    private func answer(_ question: ByteSlice) -> Result<ByteSlice, NodeCallError> {
-        do throws(DecodeError) {
-            let wanted = try String?(payload: question).flatMap { KafkaUUID($0) }
-            var clients = self.instances.pushingClients
-            if let wanted {
-                clients.removeAll { $0.instanceID != wanted }
-            } else {
-                for index in clients.indices { clients[index].series = [] }
-            }
-            return .success(clients.payload)
-        } catch {
-            return .failure(.refused(.invalidRequest))
+    private func pushingClients(instanceID: String?) -> [PushingClient] {
+        var clients = self.instances.pushingClients
+        if let wanted = instanceID.flatMap({ KafkaUUID($0) }) {
+            clients.removeAll { $0.instanceID != wanted }
+        } else {
+            for index in clients.indices { clients[index].series = [] }
         }
+        return clients
     }
 }
 

@@ -87,8 +87,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
                 reply(.success(self.watch.isFlushLate ? self.currentReport.payload : .empty))
             }
         }
-        calls.serve(.replacement) { question, reply in
-            guard let broker: NodeID = Self.decoded(question) else { return reply(.failure(.refused(.invalidRequest))) }
+        calls.serve(.replacement, asking: NodeID.self) { broker, reply in
             reply(.success(BrokerWatch.replacement(of: broker, in: metadata.current.image).payload))
         }
     }

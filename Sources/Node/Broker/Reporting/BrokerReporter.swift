@@ -59,38 +59,31 @@ package final class BrokerReporter: NodeComponent {
         calls.serve(.groups) { _, reply in self.groups(reply) }
         calls.serve(.clients) { _, reply in self.clients(reply) }
         calls.serve(.lag) { payload, reply in replication.storageWork.perform { self.logs(payload, reply) } }
-        calls.serve(.rebalances) { payload, reply in
-            reply(Self.answer(payload) { coordinators.rebalances.current[GroupID($0)].map(Rebalance.init) })
+        calls.serve(.rebalances, asking: String.self) { group, reply in
+            let rebalances: [Rebalance] = coordinators.rebalances.current[GroupID(group)].map(Rebalance.init)
+            reply(.success(rebalances.payload))
         }
         let queues = QueueReporter(
             metadata: metadata, clock: platform.clock, shards: coordinators.shares.shards, leader: shares)
         calls.serve(.queues) { _, reply in
             queues.readCoordinators { machines in self.compute(reply) { queues.report(machines).payload } }
         }
-        calls.serve(.deliveries) { payload, reply in reply(Self.answer(payload, with: queues.deliveries)) }
-        calls.serve(.givenUp) { payload, reply in
-            self.answer(payload, queues, reply) { queues.givenUp(by: $0, $1).payload }
+        calls.serve(.deliveries, asking: String.self) { group, reply in
+            reply(.success(queues.deliveries(to: group).payload))
         }
-        calls.serve(.jobs) { payload, reply in
-            self.answer(payload, queues, reply) { queues.jobs(of: $0, $1).payload }
+        calls.serve(.givenUp, asking: String.self) { group, reply in
+            queues.readCoordinators { machines in self.compute(reply) { queues.givenUp(by: group, machines).payload } }
         }
-        calls.serve(.obstacle) { payload, reply in self.obstacle(payload, reply) }
+        calls.serve(.jobs, asking: String.self) { group, reply in
+            queues.readCoordinators { machines in self.compute(reply) { queues.jobs(of: group, machines).payload } }
+        }
+        calls.serve(.obstacle, asking: String.self) { group, reply in self.obstacle(of: group, reply) }
     }
 
     /// Adds figures to each report. `source` is not called on a loop, and should not wait for a disk.
     package func add(_ source: @escaping @Sendable () -> [Figure]) { self.sources.withLock { $0.append(source) } }
 
     package func abandon() { self.sources.withLock { $0 = [] } }
-
-    private static func answer<Question: ReportPart>(
-        _ payload: ByteSlice, with answer: (Question) -> some ReportPart
-    ) -> Result<ByteSlice, NodeCallError> {
-        do {
-            return .success(answer(try Question(payload: payload)).payload)
-        } catch {
-            return .failure(.refused(.invalidRequest))
-        }
-    }
 
     /// Does work that grows with the cluster on a thread for which no client waits.
     private func compute(_ reply: @escaping NodeCalls.Reply, _ work: @escaping @Sendable () -> ByteSlice) {
@@ -194,26 +187,7 @@ package final class BrokerReporter: NodeComponent {
         }
     }
 
-    /// Answers a question about one share group from the share coordinators.
-    private func answer(
-        _ payload: ByteSlice, _ queues: QueueReporter, _ reply: @escaping NodeCalls.Reply,
-        with report: @escaping @Sendable (String, [(PartitionIndex, ShareCoordinator)]) -> ByteSlice
-    ) {
-        do {
-            let group = try String(payload: payload)
-            queues.readCoordinators { machines in self.compute(reply) { report(group, machines) } }
-        } catch {
-            reply(.failure(.refused(.invalidRequest)))
-        }
-    }
-
-    private func obstacle(_ payload: ByteSlice, _ reply: @escaping NodeCalls.Reply) {
-        let group: String
-        do {
-            group = try String(payload: payload)
-        } catch {
-            return reply(.failure(.refused(.invalidRequest)))
-        }
+    private func obstacle(of group: String, _ reply: @escaping NodeCalls.Reply) {
         let shards = self.coordinators.groups
         guard let partition = shards.partition(of: group) else { return reply(.failure(.refused(.notCoordinator))) }
         shards.read(partition) { reply(.success(($0?.obstacle(ofStreamsGroup: GroupID(group))).payload)) }

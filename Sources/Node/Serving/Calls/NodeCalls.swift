@@ -4,7 +4,7 @@ package import Metadata
 import Networking
 import Synchronization
 import System
-import Wire
+package import Wire
 
 /// The subject of a call between nodes. Each component declares its own. A number never changes its meaning.
 ///
@@ -108,6 +108,21 @@ package final class NodeCalls: NodeComponent {
     package func serve(_ kind: NodeCallKind, _ handler: @escaping Handler) {
         let replaced = self.state.withLock { $0.handlers.updateValue(handler, forKey: kind.number) }
         precondition(replaced == nil, "the kind \(kind.number) has two handlers")
+    }
+
+    /// The same for a kind whose payload is a `Question`. Any other payload is refused with INVALID_REQUEST.
+    package func serve<Question: ReportPart>(
+        _ kind: NodeCallKind, asking _: Question.Type,
+        _ handler: @escaping @Sendable (Question, _ reply: @escaping Reply) -> Void
+    ) {
+        self.serve(kind) { payload, reply in
+            do {
+                let question = try Question(payload: payload)
+                handler(question, reply)
+            } catch {
+                reply(.failure(.refused(.invalidRequest)))
+            }
+        }
     }
 
     /// Registers the handler of commands.
