@@ -17,10 +17,11 @@ struct BrokerPolling: Sendable {
     private static let placesMax = 5000
 
     func ask<Answer: ReportPart>(
-        _ kind: NodeCallKind, _ question: ByteSlice = .empty, of broker: NodeID, timeout: Interval = Self.timeout
+        _ kind: NodeCallKind, _ question: ByteSlice = .empty, of broker: NodeID, asController: Bool = false,
+        timeout: Interval = Self.timeout
     ) async -> Result<Answer, NodeCallError> {
         let result = await awaitCompletion(ifDropped: Result<ByteSlice, NodeCallError>.failure(.stopping)) {
-            self.calls.call(kind, question, to: broker, timeout: timeout, completion: $0)
+            self.calls.call(kind, question, to: broker, asController: asController, timeout: timeout, completion: $0)
         }
         return result.flatMap { payload in
             do {

@@ -1,6 +1,5 @@
 package import Core
 package import Metadata
-import Networking
 package import Serving
 import Synchronization
 import System
@@ -22,17 +21,8 @@ package final class RecoveryCaller: NodeComponent {
     package func recover(_ request: RecoveryRequest) async throws(NodeCallError) -> [RecoveryOutcome] {
         let controller = self.controller.withLock { $0 }
         guard controller != .none else { throw .refused(.notController) }
-        let result = await awaitCompletion(ifDropped: Result<ByteSlice, NodeCallError>.failure(.stopping)) {
-            self.calls.call(
-                .uncleanRecovery, request.payload, to: controller, asController: true, timeout: Self.timeout,
-                completion: $0)
-        }
-        let payload = try result.get()
-        do {
-            return try [RecoveryOutcome](payload: payload)
-        } catch {
-            // It is from a release with another layout.
-            throw .unsupported
-        }
+        let result: Result<[RecoveryOutcome], NodeCallError> = await BrokerPolling(calls: self.calls).ask(
+            .uncleanRecovery, request.payload, of: controller, asController: true, timeout: Self.timeout)
+        return try result.get()
     }
 }
