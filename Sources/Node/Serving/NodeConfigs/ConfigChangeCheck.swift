@@ -3,6 +3,7 @@ package import Controller
 import Core
 package import Messages
 import Metadata
+import Networking
 import Synchronization
 import System
 import Wire
@@ -73,13 +74,12 @@ package final class ConfigChangeCheck: Sendable {
         guard !changes.isEmpty, request.mayList(.cluster, ResourceType.clusterName) else {
             return try proceed(request, nil)
         }
-        let verdicts = Verdicts(count: changes.count)
-        for change in changes {
-            self.ask(change) { refusal in
-                guard let refusals = verdicts.add(refusal, of: change.resource) else { return }
-                request.loop.execute { Self.finish(request, message, refusals, proceed) }
-            }
+        let answers = CollectedParts<String?>(count: changes.count) { answers in
+            var refusals: [ConfigResource: String] = [:]
+            for (change, refusal) in zip(changes, answers) { refusals[change.resource] = refusal }
+            request.loop.execute { [refusals] in Self.finish(request, message, refusals, proceed) }
         }
+        for (place, change) in changes.enumerated() { self.ask(change) { answers.add($0, at: place) } }
     }
 
     /// Leaves out what the controller refuses anyway.
@@ -213,21 +213,5 @@ package final class ConfigChangeCheck: Sendable {
         let names = change.entries.map(\.key).filter(self.tls.reads)
         guard change.resource != .defaultBroker, !names.isEmpty else { return nil }
         return self.tls.refusal(ofChanging: names, to: after.overrides)
-    }
-}
-
-/// Collects the answers for the resources of a request.
-private final class Verdicts: Sendable {
-    private let state: Mutex<(missingCount: Int, refusals: [ConfigResource: String])>
-
-    init(count: Int) { self.state = Mutex((count, [:])) }
-
-    /// Returns the refusals with the last answer, and nil before.
-    func add(_ refusal: String?, of resource: ConfigResource) -> [ConfigResource: String]? {
-        self.state.withLock { state in
-            state.refusals[resource] = refusal
-            state.missingCount -= 1
-            return state.missingCount == 0 ? state.refusals : nil
-        }
     }
 }
