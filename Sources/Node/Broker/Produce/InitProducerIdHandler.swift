@@ -17,33 +17,17 @@ struct InitProducerIdHandler: Sendable {
 
     func handle(_ request: Request) throws {
         let message = try request.decode(InitProducerIdRequest.self)
-        var refusal = InitProducerIdResponse()
-        refusal.producerId = .none
-        refusal.producerEpoch = .none
-        if let denial = Self.denial(message, request) {
-            refusal.errorCode = denial
-            request.respond(refusal)
-            return
-        }
+        if let denial = Self.denial(message, request) { return request.respond(Self.response(denial)) }
         guard (message.producerId == .none) == (message.producerEpoch == .none) else {
-            refusal.errorCode = .invalidRequest
-            request.respond(refusal)
-            return
+            return request.respond(Self.response(.invalidRequest))
         }
         if let transactionalID = message.transactionalId {
             self.initialize(transactionalID, message, request)
             return
         }
-        self.producerIDs.next { [refusal] result in
-            var response = refusal
-            switch result {
-            case .success(let id):
-                response.producerId = id
-                response.producerEpoch = 0
-            case .failure(let error):
-                response.errorCode = error.code
-            }
-            request.respond(response)
+        self.producerIDs.next { id in
+            guard let id else { return request.respond(Self.response(.coordinatorLoadInProgress)) }
+            request.respond(Self.response(.noError, id: id, epoch: 0))
         }
     }
 
@@ -56,17 +40,21 @@ struct InitProducerIdHandler: Sendable {
                     producer: TransactionalProducer(id: message.producerId, epoch: message.producerEpoch),
                     newProducerID: newProducerID), context)
         } reply: { reply in
-            var response = InitProducerIdResponse()
-            response.producerId = .none
-            response.producerEpoch = .none
-            if case .answer(.producer(let producer)) = reply {
-                response.producerId = producer.id
-                response.producerEpoch = producer.epoch
-            } else {
-                response.errorCode = (reply.refusal ?? .unknownServerError).knownToProducer(request.apiVersion >= 4)
+            guard case .answer(.producer(let producer)) = reply else {
+                let error = (reply.refusal ?? .unknownServerError).knownToProducer(request.apiVersion >= 4)
+                return request.respond(Self.response(error))
             }
-            request.respond(response)
+            request.respond(Self.response(.noError, id: producer.id, epoch: producer.epoch))
         }
+    }
+
+    private static func response(
+        _ error: ErrorCode, id: ProducerID = .none, epoch: ProducerEpoch = .none
+    ) -> InitProducerIdResponse {
+        var response = InitProducerIdResponse(error: error)
+        response.producerId = id
+        response.producerEpoch = epoch
+        return response
     }
 
     /// An idempotent producer does not name the topics it will write to, so permission to write to any topic is

@@ -6,7 +6,8 @@ import Synchronization
 
 /// Allocates producer ids from blocks of 1000, which the controller assigns.
 package final class ProducerIDBlocks: NodeComponent {
-    package typealias Completion = @Sendable (Result<ProducerID, ProducerIDError>) -> Void
+    /// Gets nil if no producer id is available at the moment.
+    package typealias Completion = @Sendable (ProducerID?) -> Void
 
     private struct State {
         var next: ProducerID = 0
@@ -43,8 +44,8 @@ package final class ProducerIDBlocks: NodeComponent {
             return state.isAsking ? .wait : .ask
         }
         switch step {
-        case .given(let id): completion(.success(id))
-        case .refuse: completion(.failure(ProducerIDError(code: .coordinatorLoadInProgress)))
+        case .given(let id): completion(id)
+        case .refuse: completion(nil)
         case .wait: break
         case .ask: self.ask(brokerID: self.brokerID, brokerEpoch: self.brokerEpoch.value)
         }
@@ -85,7 +86,7 @@ package final class ProducerIDBlocks: NodeComponent {
             state.isAsking = !state.waiting.isEmpty
             return (given, state.waiting.isEmpty)
         }
-        for (completion, id) in given { completion(.success(id)) }
+        for (completion, id) in given { completion(id) }
         return isEnough
     }
 
@@ -104,11 +105,6 @@ package final class ProducerIDBlocks: NodeComponent {
             defer { state.waiting = [] }
             return state.waiting
         }
-        for completion in waiting { completion(.failure(ProducerIDError(code: .coordinatorLoadInProgress))) }
+        for completion in waiting { completion(nil) }
     }
-}
-
-/// No producer id is available at the moment.
-package struct ProducerIDError: Error, Equatable {
-    package let code: ErrorCode
 }

@@ -38,8 +38,8 @@ struct MarkerSender: Sendable {
     }
 
     private func abort(_ id: String, in shard: Shard) {
-        self.producerIDs.next { result in
-            guard case .success(let producerID) = result else { return }
+        self.producerIDs.next { producerID in
+            guard let producerID else { return }
             shard.home.loop.execute {
                 shard.run(
                     { machine, call, context in

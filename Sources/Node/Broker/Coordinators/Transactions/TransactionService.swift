@@ -71,11 +71,9 @@ package final class TransactionService: Sendable {
                 reply(answer)
                 return
             }
-            self.producerIDs.next { result in
-                switch result {
-                case .success(let id): self.run(partition, command, newProducerID: id, reply: reply)
-                case .failure(let error): reply(.refused(error.code))
-                }
+            self.producerIDs.next { id in
+                guard let id else { return reply(.refused(.coordinatorLoadInProgress)) }
+                self.run(partition, command, newProducerID: id, reply: reply)
             }
         }
     }
