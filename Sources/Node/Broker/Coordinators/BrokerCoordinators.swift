@@ -76,8 +76,8 @@ package final class BrokerCoordinators: NodeComponent {
     package var observers: [String: any LeadershipObserver] {
         [
             InternalTopic.offsets: self.groups, InternalTopic.transactions: self.transactions.shards,
-            InternalTopic.shares: self.shares.shards, InternalTopic.management: self.management.observer,
-            InternalTopic.schemas: self.schemas.shards, InternalTopic.tables: self.tables.observer,
+            InternalTopic.shares: self.shares.shards, InternalTopic.management: self.management,
+            InternalTopic.schemas: self.schemas.shards, InternalTopic.tables: self.tables,
         ]
     }
 

@@ -5,7 +5,7 @@ import Synchronization
 
 /// The place for the state machine of an internal topic whose type a later target defines. Until `host` is called, the
 /// topic's leadership has no effect.
-package final class HostedCoordinator: Sendable {
+package final class HostedCoordinator: LeadershipObserver {
     private struct Hosted {
         let observer: any LeadershipObserver
         let abandon: @Sendable () -> Void
@@ -33,19 +33,13 @@ package final class HostedCoordinator: Sendable {
     /// The loops were stopped. Releases the state machines.
     func abandon() { self.hosted.withLock { $0.take() }?.abandon() }
 
-    var observer: any LeadershipObserver { Relay(host: self) }
+    private var observer: (any LeadershipObserver)? { self.hosted.withLock { $0?.observer } }
 
-    private struct Relay: LeadershipObserver {
-        let host: HostedCoordinator
-
-        private var hosted: (any LeadershipObserver)? { self.host.hosted.withLock { $0?.observer } }
-
-        func leadershipChanged(of partition: Partition, isLeader: Bool, epoch: LeaderEpoch) {
-            self.hosted?.leadershipChanged(of: partition, isLeader: isLeader, epoch: epoch)
-        }
-
-        func removed(_ partition: Partition) { self.hosted?.removed(partition) }
-
-        func metadataChanged(_ publication: MetadataPublication) {}
+    func leadershipChanged(of partition: Partition, isLeader: Bool, epoch: LeaderEpoch) {
+        self.observer?.leadershipChanged(of: partition, isLeader: isLeader, epoch: epoch)
     }
+
+    func removed(_ partition: Partition) { self.observer?.removed(partition) }
+
+    func metadataChanged(_ publication: MetadataPublication) {}
 }
