@@ -45,7 +45,7 @@ package final class BrokerCoordinators: NodeComponent {
         self.shareState = ShareStateClient(
             self.shares, services: services, topicCreation: topicCreation, access: access)
         self.ends = PartitionEnds(services: services, replicas: replicas, access: access)
-        let groupMetrics = GroupMetrics()
+        let groupMetrics = GroupMetrics(metrics)
         let groups = CoordinatorShards.groups(
             services, seeds: seeds, log: log, metrics: groupMetrics, rebalances: self.rebalances,
             shareState: ShareStateDriver(client: self.shareState, metadata: services.metadata, log: log),

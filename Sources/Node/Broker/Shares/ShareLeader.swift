@@ -36,7 +36,7 @@ package final class ShareLeader: NodeComponent {
     let log: Logger
     let clock: NodeClock
     let gates = MemberGates()
-    let metrics = ShareMetrics()
+    let metrics: ShareMetrics
     let letters: DeadLetterWriter
     private let defaults: ShareDefaults
     /// Its lock is acquired before that of a queue.
@@ -53,11 +53,11 @@ package final class ShareLeader: NodeComponent {
         self.log = log
         self.clock = source.replication.clock
         self.letters = DeadLetterWriter(source: source, access: access, topicCreation: topicCreation, log: log)
+        self.metrics = ShareMetrics(registry)
         self.defaults = ShareDefaults(settings)
         self.state = Mutex(State(sessions: ShareSessions(countMax: settings.int("group.share.max.share.sessions"))))
         self.serveClaims()
         KeptJobsCommand(coordinators: coordinators, metadata: source.metadata).serve(on: calls)
-        self.metrics.register(registry)
         self.registerJobMetrics(registry)
         registry.gauge("apus_share_sessions", "Sessions of share consumers.") { [weak self] in
             Double(self?.state.withLock { $0.sessions.count } ?? 0)

@@ -7,14 +7,29 @@ import System
 
 /// Counts what happens to the records of the share partitions that this broker leads.
 final class ShareMetrics: Sendable {
-    private let delivered = Counter()
-    private let redelivered = Counter()
-    private let accepted = Counter()
-    private let rejected = Counter()
-    private let released = Counter()
-    private let expired = Counter()
-    private let exhausted = Counter()
+    private let delivered: Counter
+    private let redelivered: Counter
+    private let accepted: Counter
+    private let rejected: Counter
+    private let released: Counter
+    private let expired: Counter
+    private let exhausted: Counter
     let jobs = Mutex(JobTotals())
+
+    init(_ registry: MetricRegistry) {
+        func outcomes(_ outcome: String) -> Counter {
+            registry.counter("apus_share_outcomes_total", "Deliveries that have ended.", ["outcome": outcome])
+        }
+        self.delivered = registry.counter("apus_share_deliveries_total", "Records that share consumers have acquired.")
+        self.redelivered = registry.counter(
+            "apus_share_redeliveries_total", "Records that were delivered to share consumers again.")
+        self.accepted = outcomes("accepted")
+        self.rejected = outcomes("rejected")
+        self.released = outcomes("released")
+        self.expired = outcomes("expired")
+        self.exhausted = registry.counter(
+            "apus_share_exhausted_total", "Records that were kept at the limit of deliveries.")
+    }
 
     func add(_ tally: ShareTally, of key: SharePartitionKey, account: Account) {
         guard tally != ShareTally() else { return }
@@ -27,27 +42,6 @@ final class ShareMetrics: Sendable {
         self.exhausted.increment(by: tally.givenUp.count)
         // An acquisition ends no delivery.
         if tally.delivered == 0 { self.jobs.withLock { $0.add(tally, of: key, account: account) } }
-    }
-
-    func register(_ registry: MetricRegistry) {
-        registry.counter("apus_share_deliveries_total", "Records that share consumers have acquired.") {
-            Double(self.delivered.value)
-        }
-        registry.counter("apus_share_redeliveries_total", "Records that were delivered to share consumers again.") {
-            Double(self.redelivered.value)
-        }
-        let outcomes = [
-            ("accepted", self.accepted), ("rejected", self.rejected), ("released", self.released),
-            ("expired", self.expired),
-        ]
-        for (outcome, counter) in outcomes {
-            registry.counter("apus_share_outcomes_total", "Deliveries that have ended.", ["outcome": outcome]) {
-                Double(counter.value)
-            }
-        }
-        registry.counter("apus_share_exhausted_total", "Records that were kept at the limit of deliveries.") {
-            Double(self.exhausted.value)
-        }
     }
 }
 

@@ -10,7 +10,7 @@ final class GroupMetrics: Sendable {
     }
 
     private let rebalances: [Rebalance: Counter]
-    private let expiredMembers = Counter()
+    private let expiredMembers: Counter
 
     private static let states: [GroupType: [String]] = [
         .classic: ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"],
@@ -19,11 +19,17 @@ final class GroupMetrics: Sendable {
         .streams: ["Empty", "NotReady", "Assigning", "Reconciling", "Stable"],
     ]
 
-    init() {
-        let kinds = Self.states.keys.flatMap { type in
-            RebalanceCause.allCases.map { Rebalance(type: type, cause: $0) }
+    init(_ registry: MetricRegistry) {
+        var rebalances: [Rebalance: Counter] = [:]
+        for type in Self.states.keys {
+            for cause in RebalanceCause.allCases {
+                rebalances[Rebalance(type: type, cause: cause)] = registry.counter(
+                    "apus_group_rebalances_total", "Rebalances of the groups that this broker coordinates.",
+                    ["protocol": type.rawValue, "cause": cause.rawValue])
+            }
         }
-        self.rebalances = Dictionary(uniqueKeysWithValues: kinds.map { ($0, Counter()) })
+        self.rebalances = rebalances
+        self.expiredMembers = registry.counter("apus_group_members_expired_total", "Members removed after a timeout.")
     }
 
     func note(_ event: GroupEvent) {
@@ -66,15 +72,6 @@ final class GroupMetrics: Sendable {
         }
         registry.gauge("apus_group_lag_omitted", "Partitions of groups that are missing from apus_group_lag_records.") {
             Double(census.current.omittedLagCount)
-        }
-        for (kind, counter) in self.rebalances {
-            registry.counter(
-                "apus_group_rebalances_total", "Rebalances of the groups that this broker coordinates.",
-                ["protocol": kind.type.rawValue, "cause": kind.cause.rawValue]
-            ) { Double(counter.value) }
-        }
-        registry.counter("apus_group_members_expired_total", "Members removed after a timeout.") {
-            Double(self.expiredMembers.value)
         }
     }
 }
