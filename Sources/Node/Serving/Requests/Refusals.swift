@@ -196,7 +196,10 @@ extension AlterReplicaLogDirsRequest: RefusableRequest {
 }
 
 extension WriteTxnMarkersRequest: RefusableRequest {
-    package func refused(with error: ErrorCode) -> WriteTxnMarkersResponse {
+    package func refused(with error: ErrorCode) -> WriteTxnMarkersResponse { self.response(codes: { error }) }
+
+    /// - Parameter nextCode: called for each partition, in the order of the request.
+    package func response(codes nextCode: () -> ErrorCode) -> WriteTxnMarkersResponse {
         var response = WriteTxnMarkersResponse()
         response.markers = self.markers.map { marker in
             var result = WriteTxnMarkersResponse.WritableTxnMarkerResult()
@@ -207,7 +210,7 @@ extension WriteTxnMarkersRequest: RefusableRequest {
                 result.partitions = topic.partitionIndexes.map { partition in
                     var result = WriteTxnMarkersResponse.WritableTxnMarkerPartitionResult()
                     result.partitionIndex = partition
-                    result.errorCode = error
+                    result.errorCode = nextCode()
                     return result
                 }
                 return result

@@ -36,10 +36,11 @@ struct WriteTxnMarkersHandler: Sendable {
         if message.isQuery { return request.respond(self.fingerprints(of: orders)) }
         let loop = self.services.loops.servingLoop(of: request.loop)
         self.writer.write(orders, on: loop) { [message] codes in
-            let results = zip(message.markers, codes).map { marker, codes in
+            let results: [ErrorCode] = zip(message.markers, codes).flatMap { marker, codes -> [ErrorCode] in
                 marker.hasProducer ? codes : self.refusals(of: marker)
             }
-            request.respond(Self.response(to: message, results))
+            var remaining = results.makeIterator()
+            request.respond(message.response(codes: { remaining.next() ?? .unknownServerError }))
         }
     }
 
@@ -58,29 +59,6 @@ struct WriteTxnMarkersHandler: Sendable {
     private func refusals(of marker: WriteTxnMarkersRequest.WritableTxnMarker) -> [ErrorCode] {
         let image = self.services.metadata.current.image
         return marker.partitions.map { image.partition($0) == nil ? .unknownTopicOrPartition : .invalidRequest }
-    }
-
-    private static func response(to message: WriteTxnMarkersRequest, _ codes: [[ErrorCode]]) -> WriteTxnMarkersResponse
-    {
-        var response = WriteTxnMarkersResponse()
-        response.markers = zip(message.markers, codes).map { marker, codes in
-            var next = codes.makeIterator()
-            var result = WriteTxnMarkersResponse.WritableTxnMarkerResult()
-            result.producerId = marker.producerId
-            result.topics = marker.topics.map { topic in
-                var answer = WriteTxnMarkersResponse.WritableTxnMarkerTopicResult()
-                answer.name = topic.name
-                answer.partitions = topic.partitionIndexes.map { partition in
-                    var outcome = WriteTxnMarkersResponse.WritableTxnMarkerPartitionResult()
-                    outcome.partitionIndex = partition
-                    outcome.errorCode = next.next() ?? .unknownServerError
-                    return outcome
-                }
-                return answer
-            }
-            return result
-        }
-        return response
     }
 }
 
