@@ -145,11 +145,7 @@ extension CoordinatorReply<TransactionAnswer> {
         switch self {
         case .answer(.refused(let error)): error
         case .answer: nil
-        case .refused(.notEnoughReplicas), .refused(.notEnoughReplicasAfterAppend), .refused(.requestTimedOut):
-            .coordinatorNotAvailable
-        case .refused(.notLeaderOrFollower), .refused(.kafkaStorageError): .notCoordinator
-        case .refused(.recordListTooLarge), .refused(.messageTooLarge): .unknownServerError
-        case .refused(let error): error
+        case .refused(let error): error.ofCoordinator
         }
     }
 }
