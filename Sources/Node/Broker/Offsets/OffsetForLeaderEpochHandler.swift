@@ -19,17 +19,9 @@ struct OffsetForLeaderEpochHandler: Sendable {
         response.topics = message.topics.map { topic in
             var answer = OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult()
             answer.topic = topic.topic
-            if !isNode, let denial = request.denial(.topic, topic.topic) {
-                answer.partitions = topic.partitions.map { partition in
-                    var answer = OffsetForLeaderEpochResponse.EpochEndOffset()
-                    answer.partition = partition.partition
-                    answer.errorCode = denial
-                    return answer
-                }
-                return answer
-            }
+            let denial: ErrorCode? = isNode ? nil : request.denial(.topic, topic.topic)
             answer.partitions = topic.partitions.map {
-                self.answer($0, TopicPartition(topic: topic.topic, partition: $0.partition))
+                self.answer($0, TopicPartition(topic: topic.topic, partition: $0.partition), denial)
             }
             return answer
         }
@@ -37,11 +29,11 @@ struct OffsetForLeaderEpochHandler: Sendable {
     }
 
     private func answer(
-        _ wanted: OffsetForLeaderEpochRequest.OffsetForLeaderPartition, _ name: TopicPartition
+        _ wanted: OffsetForLeaderEpochRequest.OffsetForLeaderPartition, _ name: TopicPartition, _ denial: ErrorCode?
     ) -> OffsetForLeaderEpochResponse.EpochEndOffset {
         var answer = OffsetForLeaderEpochResponse.EpochEndOffset()
         answer.partition = wanted.partition
-        switch self.replicas.replica(name) {
+        switch denial.map({ ReplicaLookup.missing($0) }) ?? self.replicas.replica(name) {
         case .missing(let error):
             answer.errorCode = error
         case .here(let partition):

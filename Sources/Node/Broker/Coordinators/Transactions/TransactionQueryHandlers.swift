@@ -36,11 +36,7 @@ struct DescribeProducersHandler: Sendable {
     ) -> DescribeProducersResponse.PartitionResponse {
         var answer = DescribeProducersResponse.PartitionResponse()
         answer.partitionIndex = name.partition
-        if let denial {
-            answer.errorCode = denial
-            return answer
-        }
-        switch self.replicas.replica(name) {
+        switch denial.map({ ReplicaLookup.missing($0) }) ?? self.replicas.replica(name) {
         case .missing(let error):
             answer.errorCode = error
         case .here(let partition):
