@@ -166,10 +166,7 @@ package final class BackupWriter: NodeComponent {
     }
 
     private func logDeletions() {
-        let keys = self.state.withLock { state in
-            defer { state.deleted = [] }
-            return state.deleted
-        }
+        let keys = self.state.withLock { exchange(&$0.deleted, with: []) }
         guard let first = keys.min() else { return }
         self.log.info(
             "deleted backups that two newer ones replace", ["first": LogValue(first), "count": LogValue(keys.count)])

@@ -56,11 +56,8 @@ package final class AddressGuard: Sendable {
         layers.dynamicBroker = image.configuration(of: .broker(self.configuration.nodeID)).filter(Self.isList)
         do {
             let new = try AddressRules(try BrokerConfiguration(layers))
-            let isNew = self.rules.value.withLock { rules in
-                defer { rules = new }
-                return rules != new
-            }
-            guard isNew else { return }
+            let old = self.rules.value.withLock { exchange(&$0, with: new) }
+            guard old != new else { return }
             self.log.info("allowed and denied addresses changed", [:])
             for check in self.checks.withLock({ $0 }) { check.closeDenied() }
         } catch {

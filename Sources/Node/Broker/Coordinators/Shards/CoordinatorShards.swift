@@ -95,10 +95,7 @@ package final class CoordinatorShards<Machine: CoordinatorMachine>: LeadershipOb
     // MARK: - Leadership
 
     func metadataChanged(_ publication: MetadataPublication) {
-        let previous = self.latestMetadata.withLock { latest in
-            defer { latest = publication }
-            return latest
-        }
+        let previous: MetadataPublication? = self.latestMetadata.withLock { exchange(&$0, with: publication) }
         // The no-op records of an idle cluster must not wake every loop and visit every shard.
         guard !publication.delta.isEmpty else { return }
         if let previous { self.warnIfGrown(from: previous.image, to: publication.image) }

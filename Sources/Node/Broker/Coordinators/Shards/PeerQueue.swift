@@ -176,11 +176,8 @@ final class PeerQueues<Batch: PeerBatch>: Sendable {
     }
 
     func stop() {
-        let peers = self.peers.withLock { peers in
-            defer { peers = [:] }
-            return peers.sorted { $0.key < $1.key }.map(\.value.queue)
-        }
-        for queue in peers { queue.stop() }
+        let peers = self.peers.withLock { exchange(&$0, with: [:]) }
+        for (_, peer) in peers.sorted(by: { $0.key < $1.key }) { peer.queue.stop() }
     }
 
     private func queue(to broker: NodeID, _ endpoint: Endpoint) -> PeerQueue<Batch> {

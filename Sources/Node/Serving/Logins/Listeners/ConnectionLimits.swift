@@ -67,11 +67,8 @@ final class ConnectionLimits: Sendable {
     /// Applies the settings in `image` on one of `threads`, because host names must be resolved. Called on `loop`.
     func follow(_ image: MetadataImage, on loop: EventLoop, threads: RemoteCallThreads) {
         let demand = self.quotas.withLock { Demand(image, of: self.configuration.nodeID, quotas: &$0) }
-        let isNew = self.demand.withLock { newest in
-            defer { newest = demand }
-            return newest != demand
-        }
-        if isNew { self.submit(demand, on: loop, threads: threads) }
+        let previous = self.demand.withLock { exchange(&$0, with: demand) }
+        if previous != demand { self.submit(demand, on: loop, threads: threads) }
     }
 
     private func submit(_ demand: Demand, on loop: EventLoop, threads: RemoteCallThreads) {
