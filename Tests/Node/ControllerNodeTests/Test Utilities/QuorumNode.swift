@@ -220,14 +220,12 @@ final class QuorumNode: QuorumPort {
 
     func leadershipLost(_ epoch: LeaderEpoch) {}
 
-    func snapshotIsDue(_ id: SnapshotID, lastContainedTimestamp: Timestamp) {
+    func snapshotIsDue(_ plan: MetadataSnapshotPlan) {
         let (names, incarnation) = (self.names, self.incarnation)
         self.world.schedule(after: self.world.latency()) { [self] in
             guard let driver = self.alive(incarnation) else { return }
-            var writer = try driver.beginSnapshot(id, lastContainedTimestamp: lastContainedTimestamp)
-            for name in names { try writer.append(Self.record(name)) }
-            try writer.finish()
-            driver.snapshotFinished(id)
+            try plan.write(names.map { Self.record($0) })
+            driver.snapshotFinished(plan.id)
         }
     }
 

@@ -469,11 +469,11 @@ extension QuorumRuntime {
         self.follower.resigned()
     }
 
-    package func snapshotIsDue(_ id: SnapshotID, lastContainedTimestamp: Timestamp) {
+    package func snapshotIsDue(_ plan: MetadataSnapshotPlan) {
+        let id = plan.id
         let image = self.follower.image
         // The end of a snapshot becomes a `MetadataPosition`, which the next term must inherit. A control record is none.
         guard image.term == nil || image.lastOffset + 1 == id.offset else { return self.driver.snapshotAbandoned(id) }
-        let plan = self.driver.planSnapshot(id, lastContainedTimestamp: lastContainedTimestamp)
         self.log.info("writing a metadata snapshot", ["end": LogValue(id.offset)])
         let work: @Sendable () -> Void = {
             do throws(QuorumError) {

@@ -1,4 +1,4 @@
-package import Core
+import Core
 package import Log
 import Raft
 import Wire
@@ -11,29 +11,14 @@ extension QuorumDriver {
         let isOld = interval > .zero && self.port.now >= self.lastSnapshotAt + interval
         guard isOld || self.appliedBytes >= self.configuration.snapshotBytes else { return }
         self.isSnapshotPending = true
-        self.snapshotVoters = self.raft.voterHistory.voters(below: self.appliedOffset)
         self.lastSnapshotAt = self.port.now
         self.appliedBytes = 0
-        self.port.snapshotIsDue(self.snapshotID, lastContainedTimestamp: self.appliedTimestamp)
-    }
-
-    /// The id of a snapshot of everything committed so far.
-    package var snapshotID: SnapshotID {
-        SnapshotID(offset: self.appliedOffset, epoch: self.raft.log.epoch(before: self.appliedOffset))
-    }
-
-    /// Starts the snapshot that `snapshotIsDue` requested.
-    package func beginSnapshot(
-        _ id: SnapshotID, lastContainedTimestamp: Timestamp
-    ) throws(QuorumError) -> MetadataSnapshotWriter {
-        try self.planSnapshot(id, lastContainedTimestamp: lastContainedTimestamp).begin()
-    }
-
-    /// The parameters for writing the snapshot that `snapshotIsDue` requested, on any thread.
-    package func planSnapshot(_ id: SnapshotID, lastContainedTimestamp: Timestamp) -> MetadataSnapshotPlan {
-        MetadataSnapshotPlan(
-            id: id, place: self.snapshotPlace, voters: self.snapshotVoters,
-            lastContainedTimestamp: lastContainedTimestamp, timestamp: self.port.wallClock)
+        let id = SnapshotID(offset: self.appliedOffset, epoch: self.raft.log.epoch(before: self.appliedOffset))
+        let voters = self.raft.voterHistory.voters(below: self.appliedOffset)
+        let plan = MetadataSnapshotPlan(
+            id: id, place: self.snapshotPlace, voters: voters, lastContainedTimestamp: self.appliedTimestamp,
+            timestamp: self.port.wallClock)
+        self.port.snapshotIsDue(plan)
     }
 
     /// The snapshot is durable.

@@ -53,8 +53,6 @@ package final class QuorumDriver {
     var appliedBytes: Int64 = 0
     var lastSnapshotAt: Instant
     var isSnapshotPending = false
-    /// The voter set for the pending snapshot.
-    var snapshotVoters: VoterSet?
 
     /// Flushes the log, which blocks on the disk, because its records must be durable. Throws if the files of the log
     /// are inconsistent.

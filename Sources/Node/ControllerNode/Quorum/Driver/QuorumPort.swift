@@ -53,9 +53,9 @@ package protocol QuorumPort: AnyObject {
     /// This node is no longer leader. Its uncommitted records may be lost.
     func leadershipLost(_ epoch: LeaderEpoch)
 
-    /// A snapshot of everything committed so far is due, with the id `id`. Create it with `beginSnapshot`, immediately
-    /// or later, and call `snapshotFinished` or `snapshotAbandoned`. No other snapshot is requested before.
-    func snapshotIsDue(_ id: SnapshotID, lastContainedTimestamp: Timestamp)
+    /// A snapshot of everything committed so far is due. Write it with `plan`, immediately or later, and call
+    /// `snapshotFinished` or `snapshotAbandoned`. No other snapshot is requested before.
+    func snapshotIsDue(_ plan: MetadataSnapshotPlan)
 
     /// Log a protocol violation by another node.
     func report(_ anomaly: RaftAnomaly)

@@ -2,6 +2,7 @@ import Core
 package import Log
 package import Messages
 import Raft
+import Wire
 
 /// The parameters of a new snapshot, for a thread that may block on the disk.
 package struct MetadataSnapshotPlan: Sendable {
@@ -11,23 +12,48 @@ package struct MetadataSnapshotPlan: Sendable {
     let voters: VoterSet?
     let lastContainedTimestamp: Timestamp
     let timestamp: Timestamp
-
-    func begin() throws(QuorumError) -> MetadataSnapshotWriter {
-        let file: SnapshotWriter
-        do throws(LogError) {
-            file = try self.place.begin(self.id)
-        } catch {
-            throw .storage(error)
-        }
-        return try MetadataSnapshotWriter(
-            file, voters: self.voters, lastContainedTimestamp: self.lastContainedTimestamp, timestamp: self.timestamp)
-    }
+    /// The number of records per batch. A reader decodes a whole batch at once.
+    private static let batchRecordsMax = 1000
+    /// The size at which a batch ends earlier. A reader takes a very large batch for damage.
+    private static let batchBytes = 1 << 20
 
     /// Writes the whole snapshot. When this returns, the snapshot survives a power loss and can be passed to
     /// `snapshotFinished`.
     package func write(_ records: [MetadataRecord]) throws(QuorumError) {
-        var writer = try self.begin()
-        for record in records { try writer.append(record) }
-        try writer.finish()
+        let batches = try self.batches(of: records)
+        do throws(LogError) {
+            var file = try self.place.begin(self.id)
+            for batch in batches { try file.append(batch) }
+            try file.finish()
+        } catch {
+            throw .storage(error)
+        }
+    }
+
+    /// The header with the voters, the records, and the footer.
+    private func batches(of records: [MetadataRecord]) throws(QuorumError) -> [ByteSlice] {
+        let scratch = CompressionScratch()
+        var header = SnapshotHeaderRecord()
+        header.lastContainedLogTimestamp = self.lastContainedTimestamp
+        var opening: [MetadataBatchBuilding.Control] = [(.snapshotHeader, header.encoded(version: 0))]
+        if let voters = self.voters { opening += VoterRecords.records(of: voters, isFirst: true) }
+        let first = try MetadataBatchBuilding.batch(
+            control: opening, at: 0, epoch: self.id.epoch, timestamp: self.timestamp, scratch: scratch)
+        var batches = [first]
+        var written = 0
+        while written < records.count {
+            let end = min(written + Self.batchRecordsMax, records.count)
+            var rest = records[written..<end]
+            let batch = try MetadataBatchBuilding.batch(
+                taking: &rest, bytes: Self.batchBytes, at: Offset(Int64(opening.count + written)), epoch: self.id.epoch,
+                timestamp: self.timestamp, scratch: scratch)
+            batches.append(batch)
+            written = end - rest.count
+        }
+        let last = try MetadataBatchBuilding.batch(
+            control: [(.snapshotFooter, SnapshotFooterRecord().encoded(version: 0))],
+            at: Offset(Int64(opening.count + written)), epoch: self.id.epoch, timestamp: self.timestamp,
+            scratch: scratch)
+        return batches + [last]
     }
 }
