@@ -22,7 +22,7 @@ extension ControllerHandlers {
             request.respond(message.refused(with: .securityDisabled))
             return
         }
-        try self.run(request, CreateAclsRequest.self) { controller, message, context in
+        self.run(request, message) { controller, context in
             var known = message
             known.creations.removeAll { !AccessControlEntry($0).isKnown }
             var result = controller.createAcls(known, context: context)
@@ -50,7 +50,7 @@ extension ControllerHandlers {
             request.respond(message.refused(with: .securityDisabled))
             return
         }
-        try self.run(request, DeleteAclsRequest.self) { controller, message, context in
+        self.run(request, message) { controller, context in
             var known = message
             known.filters.removeAll { !AccessControlFilter($0).isKnown }
             var result = controller.deleteAcls(known, context: context)

@@ -24,6 +24,9 @@ package final class ControllerHandlers: @unchecked Sendable {
 
     private typealias Command<Message: KafkaRequest> =
         @Sendable (inout Controller, Message, ControllerContext) -> CommandResult<MetadataRecord, Message.Response>
+    private typealias PermittedCommand<Message: KafkaRequest> =
+        @Sendable (PermittedCommands, inout Controller, Message, ControllerContext) ->
+        CommandResult<MetadataRecord, Message.Response>
 
     package init(service: ControllerService, metadata: PublishedMetadata, configs: ConfigChangeCheck) {
         self.configs = configs
@@ -34,9 +37,9 @@ package final class ControllerHandlers: @unchecked Sendable {
     /// The APIs that brokers forward to the controller in an envelope.
     package var forwardable: [ServedAPI] {
         [
-            ServedAPI(.createTopics, CreateTopicsRequest.validVersions) { try self.createTopics($0) },
-            ServedAPI(.deleteTopics, DeleteTopicsRequest.validVersions) { try self.deleteTopics($0) },
-            ServedAPI(.createPartitions, CreatePartitionsRequest.validVersions) { try self.createPartitions($0) },
+            self.permitted(CreateTopicsRequest.self) { $0.createTopics(&$1, $2, $3) },
+            self.permitted(DeleteTopicsRequest.self) { $0.deleteTopics(&$1, $2, $3) },
+            self.permitted(CreatePartitionsRequest.self) { $0.createPartitions(&$1, $2, $3) },
             ServedAPI(.alterConfigs, AlterConfigsRequest.validVersions) {
                 try self.alterConfigs($0, AlterConfigsRequest.self)
             },
@@ -46,13 +49,21 @@ package final class ControllerHandlers: @unchecked Sendable {
             ServedAPI(.electLeaders, ElectLeadersRequest.validVersions) { try self.electLeaders($0) },
             ServedAPI(.updateFeatures, UpdateFeaturesRequest.validVersions) { try self.updateFeatures($0) },
             self.api(UnregisterBrokerRequest.self) { $0.unregisterBroker($1, context: $2) },
-            ServedAPI(.unregisterController, UnregisterControllerRequest.validVersions) {
-                try self.unregisterController($0)
+            self.api(UnregisterControllerRequest.self) {
+                $0.unregisterController($1, isVoter: self.service.quorum.hasVoter($1.controllerId), context: $2)
             },
             ServedAPI(.createAcls, CreateAclsRequest.validVersions) { try self.createAcls($0) },
             ServedAPI(.deleteAcls, DeleteAclsRequest.validVersions) { try self.deleteAcls($0) },
             self.api(AlterClientQuotasRequest.self) { $0.alterClientQuotas($1, context: $2) },
-            self.alterUserScramCredentials, self.alterPartitionReassignments, self.listPartitionReassignments,
+            self.api(AlterUserScramCredentialsRequest.self) {
+                $0.alterUserScramCredentials($1, context: $2, keys: ControllerHandlers.scramKeys)
+            },
+            ServedAPI(.alterPartitionReassignments, AlterPartitionReassignmentsRequest.validVersions) {
+                try self.alterPartitionReassignments($0)
+            },
+            self.api(ListPartitionReassignmentsRequest.self) { controller, message, _ in
+                .answer(Controller.listPartitionReassignments(message, in: controller.image))
+            },
         ]
     }
 
@@ -74,25 +85,33 @@ package final class ControllerHandlers: @unchecked Sendable {
     private func api<Message: RefusableRequest>(
         _: Message.Type, versions: ClosedRange<Int16>? = nil, command: @escaping Command<Message>
     ) -> ServedAPI {
-        ServedAPI(Message.apiKey, versions ?? Message.validVersions) {
-            try self.run($0, Message.self, command: command)
+        ServedAPI(Message.apiKey, versions ?? Message.validVersions) { request in
+            let message = try request.decode(Message.self)
+            self.run(request, message) { controller, context in command(&controller, message, context) }
+        }
+    }
+
+    /// The same for a command that authorizes each of its resources.
+    private func permitted<Message: RefusableRequest>(
+        _: Message.Type, command: @escaping PermittedCommand<Message>
+    ) -> ServedAPI {
+        ServedAPI(Message.apiKey, Message.validVersions) { request in
+            let message = try request.decode(Message.self)
+            let permitted = PermittedCommands(request: request)
+            self.run(request, message) { controller, context in command(permitted, &controller, message, context) }
         }
     }
 
     /// Executes a command for a request and sends its response.
     ///
     /// - Parameter subjects: returns the changed resources for the log, for a request that does not name them.
-    private func run<Message: KafkaRequest>(
-        _ request: Request, _: Message.Type, subjects: ((Message.Response) -> [String])? = nil,
-        command: (inout Controller, Message, ControllerContext) -> CommandResult<MetadataRecord, Message.Response>,
-        refusal: @escaping (Message, ErrorCode) -> Message.Response
-    ) throws {
-        let message = try request.decode(Message.self)
+    func run<Message: RefusableRequest>(
+        _ request: Request, _ message: Message, subjects: ((Message.Response) -> [String])? = nil,
+        command: (inout Controller, ControllerContext) -> CommandResult<MetadataRecord, Message.Response>
+    ) {
         let change = message as? any ClusterChange
         let rules = subjects == nil && change == nil ? nil : request.rules(deciding: message)
-        self.service.run(apiVersion: request.apiVersion) { controller, context in
-            command(&controller, message, context)
-        } reply: { response in
+        self.service.run(apiVersion: request.apiVersion, command: command) { response in
             if let rules, let subjects = subjects?(response) ?? change?.subjects {
                 request.note(ClusterChangeSummary(subjects, rules: rules), response: response)
             }
@@ -106,7 +125,7 @@ package final class ControllerHandlers: @unchecked Sendable {
             if error == .notController, let envelope = request.envelope {
                 envelope.refuse(error)
             } else {
-                request.respond(refusal(message, error))
+                request.respond(message.refused(with: error))
             }
         }
     }
@@ -122,52 +141,22 @@ package final class ControllerHandlers: @unchecked Sendable {
         return request.envelope == nil || request.apiKey == .createAcls || request.apiKey == .deleteAcls
     }
 
-    /// The same for requests that create their own error response.
-    func run<Message: RefusableRequest>(
-        _ request: Request, _: Message.Type, subjects: ((Message.Response) -> [String])? = nil,
-        command: (inout Controller, Message, ControllerContext) -> CommandResult<MetadataRecord, Message.Response>
-    ) throws {
-        try self.run(
-            request, Message.self, subjects: subjects, command: command, refusal: { $0.refused(with: $1) })
-    }
-
     // MARK: - Brokers
 
     private func heartbeat(_ request: Request) throws {
         let message = try request.decode(BrokerHeartbeatRequest.self)
         self.service.heard(message.brokerId, epoch: message.brokerEpoch, on: request.connection)
-        try self.run(request, BrokerHeartbeatRequest.self) { controller, message, context in
-            controller.brokerHeartbeat(message, context: context)
-        }
-    }
-
-    private func unregisterController(_ request: Request) throws {
-        let quorum = self.service.quorum
-        try self.run(request, UnregisterControllerRequest.self) { controller, message, context in
-            controller.unregisterController(message, isVoter: quorum.hasVoter(message.controllerId), context: context)
-        }
+        self.run(request, message) { $0.brokerHeartbeat(message, context: $1) }
     }
 
     // MARK: - Topics
 
-    private func createTopics(_ request: Request) throws {
-        let permitted = PermittedCommands(request: request)
-        try self.run(request, CreateTopicsRequest.self) { controller, message, context in
-            permitted.createTopics(&controller, message, context)
-        }
-    }
-
-    private func deleteTopics(_ request: Request) throws {
-        let permitted = PermittedCommands(request: request)
-        try self.run(request, DeleteTopicsRequest.self) { controller, message, context in
-            permitted.deleteTopics(&controller, message, context)
-        }
-    }
-
-    private func createPartitions(_ request: Request) throws {
-        let permitted = PermittedCommands(request: request)
-        try self.run(request, CreatePartitionsRequest.self) { controller, message, context in
-            permitted.createPartitions(&controller, message, context)
+    private func alterPartitionReassignments(_ request: Request) throws {
+        let message = try request.decode(AlterPartitionReassignmentsRequest.self)
+        self.run(request, message) { controller, given in
+            var context = given
+            context.isOfBalancer = request.caller.clientID.map(DefaultReplication.isBalancer(clientID:)) ?? false
+            return controller.alterPartitionReassignments(message, context: context)
         }
     }
 
@@ -175,7 +164,8 @@ package final class ControllerHandlers: @unchecked Sendable {
         throws
     {
         let proceed: @Sendable (Request, ConfigChangeCheck.Amendment<Message>?) throws -> Void = { rest, amend in
-            try self.run(rest, Message.self) { controller, message, context in
+            let message = try rest.decode(Message.self)
+            self.run(rest, message) { controller, context in
                 var result = PermittedCommands(request: rest).alterConfigs(&controller, message, context)
                 amend?(&result.response)
                 return result
@@ -187,16 +177,9 @@ package final class ControllerHandlers: @unchecked Sendable {
     }
 
     private func electLeaders(_ request: Request) throws {
-        self.service.whenAnswered(try request.decode(ElectLeadersRequest.self)) {
-            do {
-                try self.run(request, ElectLeadersRequest.self) { controller, message, context in
-                    controller.electLeaders(message, context: context)
-                } refusal: { _, error in
-                    ElectLeadersResponse(error: error)
-                }
-            } catch {
-                request.refuse("cannot handle \(request.apiKey): \(error)")
-            }
+        let message = try request.decode(ElectLeadersRequest.self)
+        self.service.whenAnswered(message) {
+            self.run(request, message) { controller, context in controller.electLeaders(message, context: context) }
         }
     }
 
@@ -206,7 +189,7 @@ package final class ControllerHandlers: @unchecked Sendable {
         let (quorum, summary) = (self.service.quorum, request.summary(of: message))
         let upgrades = message.featureUpdates.contains { $0.feature == FeatureName.kraft && $0.maxVersionLevel > 0 }
         guard upgrades, !message.validateOnly else {
-            return try self.run(request, UpdateFeaturesRequest.self) { controller, message, context in
+            return self.run(request, message) { controller, context in
                 controller.updateFeatures(message, quorum: quorum.kraftVersion, context: context)
             }
         }

@@ -40,9 +40,9 @@ struct ControllerTokenHandlers {
         guard message.renewers.allSatisfy({ $0.principalType == Principal.userType }) else {
             return request.respond(message.refused(with: .invalidPrincipalType, requester: requester))
         }
-        try self.handlers.run(
-            request, CreateDelegationTokenRequest.self, subjects: { [Self.subject($0.tokenId, owner: "\(owner)")] }
-        ) { controller, message, context in
+        self.handlers.run(
+            request, message, subjects: { [Self.subject($0.tokenId, owner: "\(owner)")] }
+        ) { controller, context in
             controller.createDelegationToken(message, by: requester, context: context) { id in
                 self.tokens?.hmac(of: id) ?? []
             }
@@ -57,9 +57,8 @@ struct ControllerTokenHandlers {
             return try request.refuse(RenewDelegationTokenRequest.self, with: .delegationTokenAuthorizationFailed)
         }
         var subject = Self.unknown
-        try self.handlers.run(
-            request, RenewDelegationTokenRequest.self, subjects: { _ in [subject] }
-        ) { controller, message, context in
+        let message = try request.decode(RenewDelegationTokenRequest.self)
+        self.handlers.run(request, message, subjects: { _ in [subject] }) { controller, context in
             let id = self.id(of: message.hmac, in: controller.image, &subject)
             return controller.renewDelegationToken(id, message, by: request.caller.principal, context: context)
         }
@@ -69,14 +68,13 @@ struct ControllerTokenHandlers {
         guard request.mayUseTokenAPIs else {
             return try request.refuse(ExpireDelegationTokenRequest.self, with: .delegationTokenRequestNotAllowed)
         }
+        let message = try request.decode(ExpireDelegationTokenRequest.self)
         // A positive period can also extend a token.
-        if try request.decode(ExpireDelegationTokenRequest.self).expiryTimePeriodMs > 0, Self.escapesDenial(request) {
+        if message.expiryTimePeriodMs > 0, Self.escapesDenial(request) {
             return try request.refuse(ExpireDelegationTokenRequest.self, with: .delegationTokenAuthorizationFailed)
         }
         var subject = Self.unknown
-        try self.handlers.run(
-            request, ExpireDelegationTokenRequest.self, subjects: { _ in [subject] }
-        ) { controller, message, context in
+        self.handlers.run(request, message, subjects: { _ in [subject] }) { controller, context in
             let id = self.id(of: message.hmac, in: controller.image, &subject)
             return controller.expireDelegationToken(id, message, by: request.caller.principal, context: context)
         }
