@@ -7,7 +7,7 @@ extension Controller {
     static let electionsMax = 1000
 
     package var nextDeadline: Instant {
-        guard self.unsettledMinimums.isEmpty else { return Instant(nanoseconds: .min) }
+        guard self.unsettledMinimums.isEmpty else { return Schedule.nextTick }
         var deadline = self.awaited.values.min() ?? Instant.distantFuture
         for (id, broker) in self.image.brokers where !broker.isFenced {
             deadline = min(deadline, self.sessions.deadline(of: id))
@@ -37,7 +37,7 @@ extension Controller {
                 continue
             }
             self.awaited[broker] = deadline
-            if self.lingering.insert(broker).inserted { self.schedule.electUncleanly() }
+            if self.lingering.insert(broker).inserted { self.schedule.uncleanElectionDeadline = Schedule.nextTick }
         }
         if let gone = self.brokerToFence(now: now) {
             verdict = self.sessions.verdict(on: gone, now: now)
@@ -46,33 +46,36 @@ extension Controller {
         } else if self.schedule.demotionDeadline <= now {
             let isOver = self.image.brokers(in: .demoted).isEmpty
             let isComplete = isOver || self.demoteBrokers(&draft)
-            self.schedule.demoted(now: now, isComplete: isComplete, isOver: isOver)
+            // While a broker is demoted, others may catch up and stand in.
+            let next: Instant = isOver ? .distantFuture : now + Schedule.drainCheckInterval
+            self.schedule.demotionDeadline = isComplete ? next : now
         } else if self.judge.nextReview <= now {
             verdict = self.reviewBrokers(&draft, now: now)
         } else if self.schedule.uncleanElectionDeadline <= now {
-            let next = self.electUncleanly(&draft, now: now, time: time)
-            self.schedule.electedUncleanly(now: now, next: next)
+            let next: Instant = self.electUncleanly(&draft, now: now, time: time) ?? .distantFuture
+            self.schedule.uncleanElectionDeadline = min(next, now + self.configuration.uncleanElectionInterval)
         } else if self.schedule.relocationDeadline <= now {
             let isComplete = self.relocateLeaders(&draft)
-            self.schedule.relocated(
-                now: now, isComplete: isComplete, isDraining: !self.image.drainedZones.isEmpty)
+            // While zones are drained, other replicas may join the ISR.
+            let next: Instant = self.image.drainedZones.isEmpty ? .distantFuture : now + Schedule.drainCheckInterval
+            self.schedule.relocationDeadline = isComplete ? next : now
         } else if self.schedule.cloudDeadline <= now {
             let isComplete = self.placeCloudPartitions(&draft)
-            self.schedule.placedCloudPartitions(now: now, isComplete: isComplete)
+            self.schedule.cloudDeadline = isComplete ? .distantFuture : now
         } else if self.schedule.balanceDeadline <= now {
             self.reviewCloudOwners()
             let isComplete = self.balanceLeaders(&draft)
-            self.schedule.balanced(now: now, isComplete: isComplete)
+            self.schedule.balanceDeadline = isComplete ? now + self.configuration.leaderImbalanceCheckInterval : now
         } else if !self.unsettledMinimums.isEmpty {
             self.settleMinimums(&draft)
             let isAtomic = draft.records.count <= RecordDraft.userRecordsMax
             return self.finish(draft, [], now: now, isAtomic: isAtomic)
         } else if self.schedule.tokenSweepDeadline <= now {
             let isComplete = self.removeExpiredTokens(&draft, time: time)
-            self.schedule.removedTokens(now: now, isComplete: isComplete)
+            self.schedule.tokenSweepDeadline = isComplete ? now + self.schedule.tokenSweepInterval : now
         } else if !self.image.bin.isEmpty, self.schedule.binDeadline <= now {
             let isComplete = draft.sweepBin(time: time)
-            self.schedule.sweptBin(now: now, isComplete: isComplete)
+            self.schedule.binDeadline = isComplete ? now + .seconds(1) : now
         } else if self.schedule.idleDeadline <= now {
             draft.append(.noOp(NoOpRecord()))
         }

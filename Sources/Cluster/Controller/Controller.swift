@@ -71,10 +71,10 @@ package struct Controller: ReplicatedStateMachine {
             if broker.isFenced { self.sessions.fenced(id, at: image.lastOffset, inheritedAt: now) }
         }
         for id in image.fencedSuspects { self.awaited[id] = self.sessions.deadline(of: id) }
-        if !image.brokers(in: .demoted).isEmpty { self.schedule.demote() }
+        if !image.brokers(in: .demoted).isEmpty { self.schedule.demotionDeadline = Schedule.nextTick }
         image.topics.forEach { _, topic in self.noteName(topic.name) }
         for (_, token) in image.delegationTokens { self.tokenCounts.replace(nil, by: token) }
-        if !image.drainedZones.isEmpty { self.schedule.relocate() }
+        if !image.drainedZones.isEmpty { self.schedule.relocationDeadline = Schedule.nextTick }
         self.reviewCloudOwners()
         self.reviewLeaderless()
         self.reviewMinimums()
@@ -110,10 +110,12 @@ package struct Controller: ReplicatedStateMachine {
             self.partitionChanges.limits.set(record.remove ? nil : record.value, of: record.key, for: entity)
         case .removeTopic: if let removedName { self.forgetName(removedName) }
         case .config(let record) where record.name == PartitionPolicy.uncleanLeaderElectionKey:
-            if self.concerns(record, partitionsWhere: { !$0.hasLeader }) { self.schedule.electUncleanly() }
+            if self.concerns(record, partitionsWhere: { !$0.hasLeader }) {
+                self.schedule.uncleanElectionDeadline = Schedule.nextTick
+            }
         case .config(let record) where record.name == ZoneConfigKey.drained:
             // Leaders leave drained zones immediately. Leaders return to restored zones with the next check.
-            self.schedule.relocate()
+            self.schedule.relocationDeadline = Schedule.nextTick
             self.schedule.balance()
             self.reviewCloudOwners()
         case .config(let record) where record.name == BrokerListConfig.decommissioned.rawValue:
@@ -122,7 +124,7 @@ package struct Controller: ReplicatedStateMachine {
         where record.name == BrokerListConfig.suspected.rawValue || record.name == BrokerListConfig.demoted.rawValue:
             self.suspected = self.image.suspectedBrokers
             self.judge.listsChanged(self.image)
-            self.schedule.demote()
+            self.schedule.demotionDeadline = Schedule.nextTick
             self.reviewCloudOwners()
         case .config(let record) where record.name == ZoneConfigKey.leaders:
             if self.image.isCloudTopic(record.resourceName), self.concerns(record, partitionsWhere: { _ in true }) {
@@ -133,7 +135,7 @@ package struct Controller: ReplicatedStateMachine {
                 $0.leader != preference.preferredLeader(of: $0.replicas, brokers: self.image.brokers)
             }
             guard hasOtherLeaders else { break }
-            self.schedule.relocate()
+            self.schedule.relocationDeadline = Schedule.nextTick
             self.schedule.balance()
         default: break
         }
@@ -141,14 +143,16 @@ package struct Controller: ReplicatedStateMachine {
 
     /// Checks the owners of cloud partitions with the next tick, if the cluster can have any.
     mutating func reviewCloudOwners() {
-        if self.image.brokers.values.contains(where: \.hasObjectStore) { self.schedule.placeCloudPartitions() }
+        if self.image.brokers.values.contains(where: \.hasObjectStore) {
+            self.schedule.cloudDeadline = Schedule.nextTick
+        }
     }
 
     /// Unclean elections no longer wait for a broker that was fenced early.
     mutating func endWait(for broker: NodeID) {
         self.awaited[broker] = nil
         self.lingering.remove(broker)
-        self.schedule.electUncleanly()
+        self.schedule.uncleanElectionDeadline = Schedule.nextTick
     }
 
     /// The configs that affect elections.

@@ -22,7 +22,7 @@ extension Controller {
             switch statement.content {
             case .log(let log):
                 self.answers.take(log, of: partition, in: epoch, from: broker, self.image)
-                self.schedule.electUncleanly()
+                self.schedule.uncleanElectionDeadline = Schedule.nextTick
             case .returned(let tail):
                 guard var report = draft.image.lossReports.report(of: partition, leaderEpoch: epoch),
                     report.complete(by: broker.id, tail: tail, at: context.time),
@@ -42,8 +42,9 @@ extension Controller {
             guard let state = self.image.partition(partition) else { return }
             guard !state.hasLeader, state.replicas.count > 1 else { return self.answers.forget(partition) }
             self.answers.hasLeaderless = true
-            self.schedule.electUncleanly()
-        case .brokerRegistrationChange: if self.answers.hasLeaderless { self.schedule.electUncleanly() }
+            self.schedule.uncleanElectionDeadline = Schedule.nextTick
+        case .brokerRegistrationChange:
+            if self.answers.hasLeaderless { self.schedule.uncleanElectionDeadline = Schedule.nextTick }
         case .removeTopic(let removal): self.answers.forget(removal.topicId)
         default: break
         }
@@ -52,7 +53,7 @@ extension Controller {
     /// A new controller continues the recoveries of the previous one.
     mutating func reviewLeaderless() {
         self.answers.hasLeaderless = !self.image.partitions { !$0.hasLeader && $0.replicas.count > 1 }.isEmpty
-        if self.answers.hasLeaderless { self.schedule.electUncleanly() }
+        if self.answers.hasLeaderless { self.schedule.uncleanElectionDeadline = Schedule.nextTick }
     }
 
     // MARK: - Elections without a request

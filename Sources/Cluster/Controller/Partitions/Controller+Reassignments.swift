@@ -44,7 +44,10 @@ extension Controller {
             }
             response.responses.append(topicAnswer)
         }
-        if self.givesCloudPartitionToLeavingBroker(request) { self.schedule.placeCloudPartitionsSoon(now: context.now) }
+        if self.givesCloudPartitionToLeavingBroker(request) {
+            // A broker that is to be emptied needs time to upload what only its disk has.
+            self.schedule.cloudDeadline = min(self.schedule.cloudDeadline, context.now + .seconds(30))
+        }
         return self.finish(draft, response, now: context.now)
     }
 
