@@ -1,4 +1,5 @@
 package import Core
+package import Messages
 package import Metadata
 
 /// The properties of configs that the controller needs.
@@ -20,12 +21,11 @@ package protocol ConfigurationRules: Sendable {
     /// - Parameters:
     ///   - names: the names of the configs; nil for all.
     ///   - overrides: the configs of the topic.
-    ///   - clusterDefaults: the dynamic defaults of all brokers.
-    ///   - nodeOverrides: the dynamic configs of this node.
+    ///   - defaults: the dynamic configs of this node.
+    /// - Returns: no value for a sensitive config.
     func effectiveTopicConfiguration(
-        names: Set<String>?, overrides: [String: String], clusterDefaults: [String: String],
-        nodeOverrides: [String: String]
-    ) -> [EffectiveConfiguration]
+        names: Set<String>?, overrides: [String: String], defaults: DynamicNodeConfigs
+    ) -> [CreateTopicsResponse.CreatableTopicConfigs]
 }
 
 /// The dynamic configs that apply to a node.
@@ -36,24 +36,5 @@ package struct DynamicNodeConfigs: Equatable, Sendable {
     package init(of node: NodeID, in image: MetadataImage) {
         self.clusterDefaults = image.configuration(of: .defaultBroker)
         self.overrides = image.configuration(of: .broker(node))
-    }
-}
-
-/// A config in a CreateTopics response.
-package struct EffectiveConfiguration: Equatable, Sendable {
-    package var name: String
-    /// The value; nil if it is sensitive.
-    package var value: String?
-    package var isReadOnly: Bool
-    /// Kafka's config source: 1 topic, 2 broker, 3 default broker, 4 static, 5 default.
-    package var source: Int8
-    package var isSensitive: Bool
-
-    package init(name: String, value: String?, isReadOnly: Bool = false, source: Int8, isSensitive: Bool = false) {
-        self.name = name
-        self.value = value
-        self.isReadOnly = isReadOnly
-        self.source = source
-        self.isSensitive = isSensitive
     }
 }

@@ -23,8 +23,7 @@ extension Controller {
         var collisions = self.collisions
         var charge = context.charge(strictFrom: 6)
         var configurations = NewTopicConfigurations(
-            rules: self.rules, clusterDefaults: self.image.configuration(of: .defaultBroker),
-            nodeOverrides: self.image.configuration(of: .broker(self.configuration.nodeID)))
+            rules: self.rules, defaults: DynamicNodeConfigs(of: self.configuration.nodeID, in: self.image))
         for topic in request.topics where !repeated.contains(topic.name) {
             do throws(ControllerError) {
                 let created = try self.create(

@@ -8,14 +8,12 @@ struct NewTopicConfigurations {
     typealias Entry = CreateTopicsResponse.CreatableTopicConfigs
 
     private let rules: any ConfigurationRules
-    private let clusterDefaults: [String: String]
-    private let nodeOverrides: [String: String]
+    private let defaults: DynamicNodeConfigs
     private var common: [Entry]?
 
-    init(rules: any ConfigurationRules, clusterDefaults: [String: String], nodeOverrides: [String: String]) {
+    init(rules: any ConfigurationRules, defaults: DynamicNodeConfigs) {
         self.rules = rules
-        self.clusterDefaults = clusterDefaults
-        self.nodeOverrides = nodeOverrides
+        self.defaults = defaults
     }
 
     /// Every key of a topic with these overrides, ascending by name.
@@ -35,17 +33,6 @@ struct NewTopicConfigurations {
     }
 
     private func entries(names: Set<String>?, overrides: [String: String]) -> [Entry] {
-        self.rules.effectiveTopicConfiguration(
-            names: names, overrides: overrides, clusterDefaults: self.clusterDefaults,
-            nodeOverrides: self.nodeOverrides
-        ).map { effective in
-            var entry = Entry()
-            entry.name = effective.name
-            entry.value = effective.isSensitive ? nil : effective.value
-            entry.readOnly = effective.isReadOnly
-            entry.configSource = effective.source
-            entry.isSensitive = effective.isSensitive
-            return entry
-        }
+        self.rules.effectiveTopicConfiguration(names: names, overrides: overrides, defaults: self.defaults)
     }
 }

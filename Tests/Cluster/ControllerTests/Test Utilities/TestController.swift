@@ -22,13 +22,16 @@ final class TestRules: ConfigurationRules {
     }
 
     func effectiveTopicConfiguration(
-        names: Set<String>?, overrides: [String: String], clusterDefaults: [String: String],
-        nodeOverrides: [String: String]
-    ) -> [EffectiveConfiguration] {
+        names: Set<String>?, overrides: [String: String], defaults: DynamicNodeConfigs
+    ) -> [CreateTopicsResponse.CreatableTopicConfigs] {
         let wanted = ["min.insync.replicas"].filter { names?.contains($0) ?? true }
         self.describedKeys.withLock { $0 += wanted.count }
         return wanted.map { name in
-            .init(name: name, value: overrides[name] ?? "default", source: overrides[name] == nil ? 5 : 1)
+            var entry = CreateTopicsResponse.CreatableTopicConfigs()
+            entry.name = name
+            entry.value = overrides[name] ?? "default"
+            entry.configSource = overrides[name] == nil ? 5 : 1
+            return entry
         }
     }
 }

@@ -1,6 +1,7 @@
 package import Configuration
 package import Controller
 import Core
+package import Messages
 package import Metadata
 import Serving
 import Tables
@@ -72,16 +73,16 @@ package struct ConfigurationTableRules: ConfigurationRules {
     }
 
     package func effectiveTopicConfiguration(
-        names: Set<String>?, overrides: [String: String], clusterDefaults: [String: String],
-        nodeOverrides: [String: String]
-    ) -> [EffectiveConfiguration] {
-        var layers = self.layers
-        layers.dynamicDefault = clusterDefaults
-        layers.dynamicBroker = nodeOverrides
-        return ConfigResolver(layers: layers).topic(overrides: overrides, names: names).map { config in
-            EffectiveConfiguration(
-                name: config.name, value: config.value, isReadOnly: config.isReadOnly, source: config.source.rawValue,
-                isSensitive: config.isSensitive)
+        names: Set<String>?, overrides: [String: String], defaults: DynamicNodeConfigs
+    ) -> [CreateTopicsResponse.CreatableTopicConfigs] {
+        ConfigResolver(layers: self.layers.with(defaults)).topic(overrides: overrides, names: names).map { config in
+            var entry = CreateTopicsResponse.CreatableTopicConfigs()
+            entry.name = config.name
+            entry.value = config.isSensitive ? nil : config.value
+            entry.readOnly = config.isReadOnly
+            entry.configSource = config.source.rawValue
+            entry.isSensitive = config.isSensitive
+            return entry
         }
     }
 
