@@ -22,6 +22,11 @@ package struct MetadataReplay: Sendable {
         var startOffset: Offset
         var image: MetadataImage
         var delta: MetadataDelta
+
+        mutating func apply(_ record: MetadataRecord, at offset: Offset, epoch: LeaderEpoch) throws(MetadataError) {
+            self.delta.note(record, before: self.image)
+            try self.image.apply(record, at: offset, epoch: epoch)
+        }
     }
 
     package init(image: MetadataImage = MetadataImage()) {
@@ -41,46 +46,28 @@ package struct MetadataReplay: Sendable {
     package mutating func apply(
         _ record: MetadataRecord, at offset: Offset, epoch: LeaderEpoch
     ) throws(MetadataError) {
-        if var transaction = self.transaction {
-            // Release the copy first, so that the image is changed in place.
-            self.transaction = nil
-            do throws(MetadataError) {
-                try self.apply(record, in: &transaction, at: offset, epoch: epoch)
-            } catch {
-                self.transaction = transaction
-                throw error
-            }
-            return
-        }
         switch record {
         case .beginTransaction:
+            guard self.transaction == nil else {
+                throw MetadataError(.unexpectedTransactionRecord, "a metadata transaction is open at offset \(offset)")
+            }
             try self.image.apply(record, at: offset, epoch: epoch)
             self.transaction = Transaction(startOffset: offset, image: self.image, delta: self.delta)
         case .endTransaction, .abortTransaction:
-            throw MetadataError(.unexpectedTransactionRecord, "no metadata transaction is open at offset \(offset)")
+            guard let transaction = self.transaction.take() else {
+                throw MetadataError(.unexpectedTransactionRecord, "no metadata transaction is open at offset \(offset)")
+            }
+            if case .endTransaction = record {
+                self.image = transaction.image
+                self.delta = transaction.delta
+            }
+            try self.image.apply(record, at: offset, epoch: epoch)
+        case _ where self.transaction != nil:
+            try self.transaction?.apply(record, at: offset, epoch: epoch)
         default:
             // If the record throws, the delta has an additional key, which is allowed.
             self.delta.note(record, before: self.image)
             try self.image.apply(record, at: offset, epoch: epoch)
-        }
-    }
-
-    private mutating func apply(
-        _ record: MetadataRecord, in transaction: inout Transaction, at offset: Offset, epoch: LeaderEpoch
-    ) throws(MetadataError) {
-        switch record {
-        case .beginTransaction:
-            throw MetadataError(.unexpectedTransactionRecord, "a metadata transaction is open at offset \(offset)")
-        case .endTransaction:
-            try transaction.image.apply(record, at: offset, epoch: epoch)
-            self.image = transaction.image
-            self.delta = transaction.delta
-        case .abortTransaction:
-            try self.image.apply(record, at: offset, epoch: epoch)
-        default:
-            transaction.delta.note(record, before: transaction.image)
-            try transaction.image.apply(record, at: offset, epoch: epoch)
-            self.transaction = transaction
         }
     }
 
