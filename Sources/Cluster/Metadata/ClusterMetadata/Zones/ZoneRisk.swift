@@ -6,17 +6,7 @@ package import Core
 /// all brokers are in one zone, no partition counts as at risk.
 package enum ZoneRisk {
     /// Whether there are at least two zones.
-    package static func isMeaningful(_ zones: some Sequence<String?>) -> Bool {
-        var first: String??
-        for zone in zones {
-            guard let known = first else {
-                first = .some(zone)
-                continue
-            }
-            if zone != known { return true }
-        }
-        return false
-    }
+    package static func isMeaningful(_ zones: some Sequence<String?>) -> Bool { Set(zones).count > 1 }
 
     /// The zones whose loss would leave fewer than `minInsyncReplicas` in-sync replicas, in the order of the ISR. Nil
     /// represents brokers without a rack.
