@@ -25,23 +25,24 @@ package final class MetadataFollower: QuorumFollower {
 
     package var activeImage: MetadataImage? { self.controller?.image }
 
-    /// Records were committed. `endOffset` is the offset after the last of them.
+    /// A batch was committed.
     ///
     /// - Throws: if a record contradicts the metadata. The process must exit then, because its metadata would differ from
     ///   that of the other nodes.
-    package func committed(_ records: [CommittedRecord], endOffset: Offset) throws(QuorumError) {
-        for record in records {
-            if let term = QuorumTerm(record: record.record), term.previousID != self.replay.image.term?.id ?? 0 {
+    package func committed(_ batch: MetadataBatch) throws(QuorumError) {
+        for (index, record) in batch.records.enumerated() {
+            let offset = batch.baseOffset + Int64(index)
+            if let term = QuorumTerm(record: record), term.previousID != self.replay.image.term?.id ?? 0 {
                 throw .otherHistory
             }
             do throws(MetadataError) {
-                try self.replay.apply(record.record, at: record.offset, epoch: record.epoch)
+                try self.replay.apply(record, at: offset, epoch: batch.epoch)
             } catch {
-                throw .inconsistent(at: record.offset, reason: error.message)
+                throw .inconsistent(at: offset, reason: error.message)
             }
         }
         self.publish()
-        self.controller?.committed(upTo: endOffset)
+        self.controller?.committed(upTo: batch.endOffset)
     }
 
     /// A snapshot replaces all earlier records. Throws if a record contradicts the ones before it.

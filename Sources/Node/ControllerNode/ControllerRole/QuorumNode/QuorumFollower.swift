@@ -2,13 +2,6 @@ package import Core
 package import Messages
 package import Metadata
 
-/// A record of the metadata log with its offset and epoch.
-package struct CommittedRecord {
-    let record: MetadataRecord
-    let offset: Offset
-    let epoch: LeaderEpoch
-}
-
 /// Receives the committed records and the leadership changes of the quorum. Called on the control loop.
 package protocol QuorumFollower: AnyObject {
     /// The metadata after all committed records.
@@ -16,7 +9,7 @@ package protocol QuorumFollower: AnyObject {
     /// The metadata after all appended records; nil unless this node is the active controller.
     var activeImage: MetadataImage? { get }
 
-    func committed(_ records: [CommittedRecord], endOffset: Offset) throws(QuorumError)
+    func committed(_ batch: MetadataBatch) throws(QuorumError)
     func loaded(_ records: [MetadataRecord], endOffset: Offset, epoch: LeaderEpoch) throws(QuorumError)
     func leaderChanged(to leader: NodeID)
     func kraftVersionChanged(to level: Int16)

@@ -424,10 +424,7 @@ extension QuorumRuntime {
 
     package func committed(_ batch: MetadataBatch) throws(QuorumError) {
         if let begun = batch.records.first.flatMap(QuorumLineage.init(record:)) { self.adopt(begun) }
-        let records = batch.records.enumerated().map { index, record in
-            CommittedRecord(record: record, offset: batch.baseOffset + Int64(index), epoch: batch.epoch)
-        }
-        try self.follower.committed(records, endOffset: batch.endOffset)
+        try self.follower.committed(batch)
     }
 
     package func leaderChanged(to leader: NodeID?, epoch: LeaderEpoch) {
