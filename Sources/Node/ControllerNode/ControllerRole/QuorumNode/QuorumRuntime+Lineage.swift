@@ -149,18 +149,13 @@ extension RaftNode {
 extension QuorumRequest {
     /// A response without an epoch or a leader; nil for the requests whose responses never have one.
     func refusal(_ error: ErrorCode) -> QuorumResponse? {
-        func failed<Response>(_ empty: Response, _ code: WritableKeyPath<Response, ErrorCode>) -> Response {
-            var response = empty
-            response[keyPath: code] = error
-            return response
-        }
-        return switch self {
-        case .vote: .vote(failed(VoteResponse(), \.errorCode))
-        case .beginQuorumEpoch: .beginQuorumEpoch(failed(BeginQuorumEpochResponse(), \.errorCode))
-        case .endQuorumEpoch: .endQuorumEpoch(failed(EndQuorumEpochResponse(), \.errorCode))
-        case .fetch: .fetch(failed(FetchResponse(), \.errorCode))
-        case .fetchSnapshot: .fetchSnapshot(failed(FetchSnapshotResponse(), \.errorCode))
-        case .updateVoter: .updateVoter(failed(UpdateRaftVoterResponse(), \.errorCode))
+        switch self {
+        case .vote: .vote(VoteResponse(error: error))
+        case .beginQuorumEpoch: .beginQuorumEpoch(BeginQuorumEpochResponse(error: error))
+        case .endQuorumEpoch: .endQuorumEpoch(EndQuorumEpochResponse(error: error))
+        case .fetch: .fetch(FetchResponse(error: error))
+        case .fetchSnapshot: .fetchSnapshot(FetchSnapshotResponse(error: error))
+        case .updateVoter: .updateVoter(UpdateRaftVoterResponse(error: error))
         case .addVoter, .removeVoter, .apiVersions: nil
         }
     }

@@ -14,9 +14,9 @@ extension QuorumTranslator {
         _ response: RaftResponse, payload: RecordsPayload = .null, to inquiry: Inquiry? = nil
     ) -> QuorumResponse {
         switch response {
-        case .vote(let header, let isGranted): .vote(self.vote(header, isGranted))
-        case .beginQuorumEpoch(let header): .beginQuorumEpoch(self.beginQuorumEpoch(header))
-        case .endQuorumEpoch(let header): .endQuorumEpoch(self.endQuorumEpoch(header))
+        case .vote(let header, let isGranted): .vote(self.epochAnswer(header) { $0.voteGranted = isGranted })
+        case .beginQuorumEpoch(let header): .beginQuorumEpoch(self.epochAnswer(header))
+        case .endQuorumEpoch(let header): .endQuorumEpoch(self.epochAnswer(header))
         case .fetch(let header, let fetched): .fetch(self.fetch(header, fetched, payload))
         case .fetchSnapshot(let header, let piece): .fetchSnapshot(self.fetchSnapshot(header, piece, payload))
         case .changeVoters(let header, let message): self.voterResponse(header, message, to: inquiry)
@@ -24,21 +24,9 @@ extension QuorumTranslator {
         }
     }
 
-    private func vote(_ header: RaftResponse.Header, _ isGranted: Bool) -> VoteResponse {
-        self.epochAnswer(header) { $0.voteGranted = isGranted }
-    }
-
-    private func beginQuorumEpoch(_ header: RaftResponse.Header) -> BeginQuorumEpochResponse {
-        self.epochAnswer(header) { _ in }
-    }
-
-    private func endQuorumEpoch(_ header: RaftResponse.Header) -> EndQuorumEpochResponse {
-        self.epochAnswer(header) { _ in }
-    }
-
     /// A response with the leader, its epoch, and the fields that `complete` sets.
     private func epochAnswer<Answer: EpochAnswer>(
-        _ header: RaftResponse.Header, complete: (inout Answer.Topic.Partition) -> Void
+        _ header: RaftResponse.Header, complete: (inout Answer.Topic.Partition) -> Void = { _ in }
     ) -> Answer {
         var partition = Answer.Topic.Partition()
         partition.errorCode = header.error
