@@ -3,10 +3,9 @@ package import Messages
 package import Metadata
 
 extension Controller {
-    /// AlterPartition, key 56, versions 0-3: a leader changes the ISR of its partitions.
+    /// AlterPartition, key 56, versions 2-3: a leader changes the ISR of its partitions.
     ///
-    /// Versions 0-1 have topic names, later ones topic ids. Version 3 has the epochs of the brokers in the new ISR, so
-    /// that a restarted broker is not added (KIP-903).
+    /// Version 3 has the epochs of the brokers in the new ISR, so that a restarted broker is not added (KIP-903).
     package mutating func alterPartition(
         _ request: AlterPartitionRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, AlterPartitionResponse> {
@@ -17,11 +16,8 @@ extension Controller {
         var draft = self.draft(at: context.appendOffset)
         for topic in request.topics {
             var answer = AlterPartitionResponse.TopicData()
-            answer.topicName = topic.topicName
             answer.topicId = topic.topicId
-            let image =
-                context.apiVersion < 2
-                ? self.image.topic(named: topic.topicName) : self.image.topic(id: topic.topicId)
+            let image = self.image.topic(id: topic.topicId)
             for partition in topic.partitions {
                 if let image {
                     answer.partitions.append(
@@ -31,7 +27,7 @@ extension Controller {
                 } else {
                     var unknown = AlterPartitionResponse.PartitionData()
                     unknown.partitionIndex = partition.partitionIndex
-                    unknown.errorCode = context.apiVersion < 2 ? .unknownTopicOrPartition : .unknownTopicID
+                    unknown.errorCode = .unknownTopicID
                     answer.partitions.append(unknown)
                 }
             }
@@ -47,10 +43,11 @@ extension Controller {
         var answer = AlterPartitionResponse.PartitionData()
         answer.partitionIndex = request.partitionIndex
         let partition = TopicIDPartition(topicID: topic.id, partition: request.partitionIndex)
-        guard let before = draft.image.partition(partition) else {
+        guard var change = draft.change(of: partition, eligibility: draft.eligibility, policy: policy) else {
             answer.errorCode = .unknownTopicOrPartition
             return answer
         }
+        let before = change.before
         let newISR: [AlterPartitionRequest.BrokerState] =
             version >= 3
             ? request.newIsrWithEpochs
@@ -62,11 +59,7 @@ extension Controller {
         let checked = Self.recoveryState(request, newISR: newISR, before: before, leader: leader, answer: &answer)
         guard let recovery = checked else { return answer }
         if newISR.contains(where: { !Self.isEligible($0, for: before, in: draft.image) }) {
-            answer.errorCode = version < 2 ? .operationNotAttempted : .ineligibleReplica
-            return answer
-        }
-        guard var change = draft.change(of: partition, eligibility: draft.eligibility, policy: policy) else {
-            answer.errorCode = .unknownTopicOrPartition
+            answer.errorCode = .ineligibleReplica
             return answer
         }
         change.targetISR = newISR.map(\.brokerId)
@@ -75,7 +68,7 @@ extension Controller {
             draft.append(.partitionChange(record))
             if record.leader != PartitionState.leaderUnchanged, record.leader != leader {
                 // The change completed a reassignment that removed the leader's replica.
-                answer.errorCode = version < 2 ? .fencedLeaderEpoch : .newLeaderElected
+                answer.errorCode = .newLeaderElected
                 return answer
             }
         }

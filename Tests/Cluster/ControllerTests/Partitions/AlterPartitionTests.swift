@@ -101,18 +101,14 @@ struct AlterPartitionTests {
                 == self.answer(unknown.topics[0].topicId) { $0.errorCode = .unknownTopicID })
     }
 
-    @Test("Versions without topic ids contain the topic name and have fewer error codes")
+    @Test("Version 2 names the new ISR without broker epochs")
     func oldVersions() throws {
         var test = try TestController { $0.idleIntervalMax = .zero }
         try test.start([0, 1])
         let topic = try test.createTopic("t", replicas: [[0, 1]])
         try test.heartbeat(1, wantFence: true)
-        var request = try test.alterPartition(topic, isr: []) { $0.newIsr = [0, 1] }
-        request.topics[0].topicId = .zero
-        request.topics[0].topicName = "t"
-        let asked = request
-        let result = try test.run(version: 1) { $0.alterPartition(asked, context: $1) }
-        #expect(result.response.topics.map(\.topicName) == ["t"])
-        #expect(result.response.topics[0].partitions.map(\.errorCode) == [.operationNotAttempted])
+        let request = try test.alterPartition(topic, isr: []) { $0.newIsr = [0, 1] }
+        let result = try test.run(version: 2) { $0.alterPartition(request, context: $1) }
+        #expect(result.response.topics[0].partitions.map(\.errorCode) == [.ineligibleReplica])
     }
 }
